@@ -5,7 +5,8 @@ using System.Net.Sockets;
 using Swarm.Networking;
 using Swarm.Networking.Overlays;
 
-// Balances one virtual address over three processes. The last one gets twice as many connections. Usage: Balancer [--once]
+// Load-balances a virtual IP address across three processes. The last one gets twice as many connections.
+// Usage: Balancer [--once]
 if (args is ["--serve", var name])
 {
     return Replica.Serve(name);
@@ -16,7 +17,7 @@ IPAddress virtualAddress = IPAddress.Parse("10.0.9.2");
 string[] tasks = [.. weights.Select((_, i) => $"balancer-{Environment.ProcessId}-{i + 1}")];
 IPAddress AddressOf(int task) => new([10, 0, 9, (byte)(11 + task)]);
 
-// This sample creates its own network namespaces, so it does not change the network of the machine.
+// The sample runs in separate network namespaces, leaving the machine's network configuration untouched.
 using NetworkNamespace host = NetworkNamespace.Create();
 NetworkNamespace[] namespaces = [.. tasks.Select(NetworkNamespace.Create)];
 Process[] processes = [.. namespaces.Select((ns, i) => ns.Run(() => Process.Start(Environment.ProcessPath!, ["--serve", tasks[i]])))];

@@ -22,7 +22,7 @@ internal static class Replica
         }
     }
 
-    /// <summary>Connects several times, and counts the responses of each server.</summary>
+    /// <summary>Connects repeatedly and counts the responses from each server.</summary>
     public static async Task<Dictionary<string, int>> AskAsync(NetworkNamespace from, IPAddress address, int times)
     {
         var answers = new Dictionary<string, int>(StringComparer.Ordinal);
@@ -40,7 +40,7 @@ internal static class Replica
             }
             catch (SocketException) when (!limit.IsCancellationRequested)
             {
-                // A server does not listen yet, so the count starts again.
+                // One of the servers isn't listening yet. Restart the count.
                 answers.Clear();
             }
         }

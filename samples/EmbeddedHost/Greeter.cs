@@ -3,7 +3,7 @@ using Swarm.Runtime;
 
 namespace EmbeddedHost;
 
-/// <summary>One copy of the service. While it runs, requests to <c>http://greeter</c> can go to the web server of its host.</summary>
+/// <summary>A service replica. While it is running, requests to <c>http://greeter</c> can be routed to its host's web server.</summary>
 internal sealed class Greeter(InProcessTaskContext task, IConfiguration configuration) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Hosting;
 
-// Start this program three times: README.md has the commands. On separate machines, Peers and Secret are the only options.
+// Start three instances (see README.md for the commands). On separate machines, only Peers and Secret are required.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string name = builder.Configuration["node-name"] ?? "one";
 builder
@@ -13,7 +13,7 @@ builder
         node.Peers = (builder.Configuration["peers"] ?? "127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(',');
         node.Secret = builder.Configuration["Cluster:Secret"];
 
-        // Programs on the same machine need their own name, port and directory.
+        // Instances that share a machine each need a different name, port and directory.
         node.Hostname = name;
         node.Addresses.Listen = builder.Configuration["listen"] ?? "127.0.0.1:4301";
         node.StateDirectory = Path.GetFullPath(Path.Combine(builder.Configuration["cluster-dir"] ?? "embedded", name));
@@ -24,7 +24,7 @@ builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services.AddServiceDiscovery().AddSwarmEndpoints();
 builder.Services.ConfigureHttpClientDefaults(http => http.AddServiceDiscovery());
 
-// Otherwise each request writes several lines.
+// Suppress per-request logging.
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning).AddFilter("System.Net.Http", LogLevel.Warning);
 
 WebApplication app = builder.Build();

@@ -5,14 +5,14 @@ using Swarm.Runtime;
 namespace FolderExecutor;
 
 /// <summary>
-/// Runs tasks of kind <c>folder</c>. While a task runs, <c>ROOT/live/TASK</c> contains a copy of the folder from its payload.
+/// Runs tasks of kind <c>folder</c>. While a task is running, <c>ROOT/live/TASK</c> holds a copy of the folder named in its payload.
 /// </summary>
 public class FolderExecutor(string root) : ExecutorBase("folder")
 {
     protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
         new FolderTaskController(root, task);
 
-    // The agent calls this method when a manager has sent the tasks of the node. Folders of other tasks are deleted.
+    // Called once the agent has received this node's assignments from a manager. Deletes folders left behind by other tasks.
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
         Directory.CreateDirectory(root);

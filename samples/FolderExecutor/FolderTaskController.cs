@@ -6,8 +6,8 @@ using Swarm.Runtime;
 namespace FolderExecutor;
 
 /// <summary>
-/// Controls one task. The parent directory of its folder (copying, ready, live or ended) is the complete state of the task. The state
-/// changes only by renaming. So after a crash of the agent, the next agent can continue.
+/// Controls one task. The task's only state is which directory its folder is in (copying, ready, live or ended). Every transition is a
+/// rename, so the agent can resume after a crash.
 /// </summary>
 internal sealed class FolderTaskController(string root, ClusterTask task) : TaskControllerBase(task)
 {
@@ -20,7 +20,7 @@ internal sealed class FolderTaskController(string root, ClusterTask task) : Task
             throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, "the folder has been copied");
         }
 
-        // The message of the exception becomes the error of the task. The task is REJECTED, because nothing was started yet.
+        // The exception message becomes the task's error. Because nothing has started yet, the task is marked REJECTED.
         string source = Definition.Spec.Generic.Payload.Unpack<StringValue>().Value;
         if (!Directory.Exists(source))
         {
@@ -54,7 +54,7 @@ internal sealed class FolderTaskController(string root, ClusterTask task) : Task
             await gone.Task.WaitAsync(stop);
         }
 
-        // After a restart, this is the first call. Lost work must be an error, otherwise the task becomes COMPLETE.
+        // This is the first method called after an agent restart. Throw if the work was lost, or the task would be marked COMPLETE.
         if (!Directory.Exists(Folder("ended")))
         {
             throw new TaskExitException(1, "task: its folder was deleted or moved");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs one container to its end, with the steps that a node uses. It finds the Docker Engine as the docker command does.
+// Runs a container to completion using the same steps as a node. Locates the Docker Engine the same way as the docker CLI.
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
@@ -25,7 +25,7 @@ var task = new ClusterTask
 };
 try
 {
-    // This removes the container of an earlier run that was killed.
+    // Remove any container left behind by a killed run.
     await executor.ReconcileAsync(knownTaskIds: []);
     await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
     try

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Places five tasks on three machines, without a cluster. Each task needs one CPU, and a machine that is not too hot.
+// Places five tasks on three machines without running a cluster. Each task needs one CPU on a machine that isn't too hot.
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Samples.Placement;

@@ -3,7 +3,7 @@ using Swarm.Scheduler;
 
 namespace Swarm.Samples.Placement;
 
-/// <summary>Rejects machines with more than 80 °C, and machines whose temperature is unknown.</summary>
+/// <summary>Rejects machines whose temperature is above 80 °C or unknown.</summary>
 internal sealed class TemperatureFilter : IFilterPlugin
 {
     public const string Label = "celsius";

@@ -3,16 +3,16 @@ using Swarm.Jobs;
 
 namespace Swarm.Samples.Shop;
 
-/// <summary>The job of the schedule of a tenant.</summary>
+/// <summary>The recurring job that starts a tenant's billing run.</summary>
 internal sealed record StartBilling(string Tenant);
 
 /// <summary>One call to the payment provider.</summary>
 internal sealed record Charge(int Customer);
 
-/// <summary>The job that runs after all charges of a billing.</summary>
+/// <summary>The job that runs once all charges in a billing run have finished.</summary>
 internal sealed record EndBilling;
 
-/// <summary>Charges the customers of a tenant as a batch. It prints lines instead of calling a payment provider.</summary>
+/// <summary>Charges a tenant's customers as a batch. Writes to the console instead of calling a payment provider.</summary>
 internal sealed class Billing(IJobClient jobs, IJobBatches batches)
     : IJobHandler<StartBilling>,
         IJobHandler<Charge>,

@@ -3,10 +3,10 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace Swarm.Samples.Shop;
 
-/// <summary>Shows the staff what happens on all hosts.</summary>
+/// <summary>Shows staff live activity from all hosts.</summary>
 internal sealed class LiveHub : Hub
 {
-    // A real page would use the client library of SignalR. This one speaks its protocol, and so needs no other file.
+    // A real page would use the SignalR client library. This one implements the protocol directly to stay self-contained.
     public static readonly string Page = """
         <!doctype html><html lang="en"><title>Shop</title><h1>Connecting…</h1><ul></ul>
         <script>
@@ -22,6 +22,6 @@ internal sealed class LiveHub : Hub
         </script>
         """.ReplaceLineEndings("\n");
 
-    /// <summary>Lets one of the staff tell all others something.</summary>
+    /// <summary>Broadcasts a staff member's message to all clients.</summary>
     public Task Say(string text) => Clients.All.SendAsync("news", text);
 }

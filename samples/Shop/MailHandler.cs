@@ -6,10 +6,10 @@ using Swarm.Jobs;
 
 namespace Swarm.Samples.Shop;
 
-/// <summary>The request for the mail of one order.</summary>
+/// <summary>A job that sends the email for an order.</summary>
 internal sealed record SendMail(int Order);
 
-/// <summary>Prints a line instead of sending a mail, and tells the browsers of all hosts.</summary>
+/// <summary>Simulates sending an email, then notifies the browsers connected to any host.</summary>
 internal sealed class MailHandler(IHubContext<LiveHub> live, IOptions<SwarmNodeOptions> node) : IJobHandler<SendMail>
 {
     private static readonly TimeSpan SendTime = TimeSpan.FromMilliseconds(50);

@@ -8,10 +8,10 @@ namespace Swarm.Samples.Shop;
 /// <summary>An order that the shop has accepted.</summary>
 internal sealed record Order(int Id);
 
-/// <summary>The orders, and the outbox for their mails.</summary>
+/// <summary>Stores orders and the outbox for their email jobs.</summary>
 internal sealed class OrderDb(DbContextOptions<OrderDb> options, JobOutbox outbox) : DbContext(options)
 {
-    /// <summary>Stores an order and its mail in one transaction, unless the order exists.</summary>
+    /// <summary>Saves an order and its email job in one transaction, unless the order already exists.</summary>
     public async Task<string> PlaceAsync(int order, CancellationToken stop)
     {
         string key = $"mail-{order}";

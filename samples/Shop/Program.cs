@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// './run.sh --embedded' starts this application three times. On your machines, set the variables Swarm__Peers and Swarm__Secret.
+// './run.sh --embedded' starts three instances. To run on your own machines, set Swarm__Peers and Swarm__Secret in the environment.
 using Microsoft.EntityFrameworkCore;
 using Swarm.Jobs;
 using Swarm.Runtime;
@@ -17,7 +17,7 @@ ISwarmBuilder swarm = builder
     .AddKeyedWork<TenantSync>("tenant")
     .AddLocks();
 
-// The shop can also keep its orders in a database. All hosts must reach the same one, so this file suits only one machine.
+// Optionally store orders in a database. All hosts must share it, so SQLite only works when they run on one machine.
 string? database = builder.Configuration.GetConnectionString("Orders");
 if (database is not null)
 {
@@ -29,12 +29,12 @@ builder.Services.AddSignalR().AddSwarmBackplane();
 builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services.AddHttpClient().AddServiceDiscovery().AddSwarmEndpoints();
 
-// The address of a host that has gone does not respond at all. After this time, a request goes to the next owner of its tenant.
+// Connecting to a dead host can hang. After this timeout, the request fails over to the tenant's next owner.
 builder.Services.ConfigureHttpClientDefaults(http =>
     http.UseSocketsHttpHandler((handler, _) => handler.ConnectTimeout = TimeSpan.FromSeconds(2))
 );
 
-// Otherwise each request writes several lines.
+// Suppress per-request logging.
 builder
     .Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning)
     .AddFilter("Microsoft.EntityFrameworkCore", LogLevel.Warning)
@@ -45,7 +45,7 @@ app.MapSwarmProbes();
 app.MapHub<LiveHub>("/live");
 app.MapGet("/", () => Results.Content(LiveHub.Page, "text/html; charset=utf-8"));
 
-// This shop has no users. Everyone who reaches it could then change the cluster, so only the demo sets this.
+// For the demo only: the shop has no authentication, so anyone who can reach the dashboard can modify the cluster.
 if (app.Configuration.GetValue<bool>("HasOpenDashboard"))
 {
     app.MapSwarmDashboard().AllowAnonymous();
@@ -60,14 +60,14 @@ if (database is null)
 }
 else
 {
-    // One host at a time creates the tables.
+    // The lock keeps hosts from creating the tables concurrently.
     await using IClusterLock migration = await app.Services.GetRequiredService<IClusterLocks>().AcquireAsync("migration");
     await using AsyncServiceScope scope = app.Services.CreateAsyncScope();
     await scope.ServiceProvider.GetRequiredService<OrderDb>().Database.EnsureCreatedAsync(migration.Lost);
     app.MapPost("/orders/{order}", (int order, OrderDb db, CancellationToken stop) => db.PlaceAsync(order, stop));
 }
 
-// Each tenant chooses the times of its billing.
+// Each tenant chooses its billing schedule.
 app.MapPut("/tenants/{name}/billing", (string name, string cron, IJobSchedules schedules, CancellationToken stop) =>
     schedules.SetAsync($"billing/{name}", cron, new StartBilling(name), cancellationToken: stop)
 );
@@ -76,14 +76,14 @@ app.MapDelete("/tenants/{name}/billing", async (string name, IJobSchedules sched
     await schedules.RemoveAsync($"billing/{name}", stop);
 });
 
-// The lock prevents that two imports mix their lists.
+// The lock keeps concurrent imports from interleaving.
 app.MapPut("/tenants", async (string[] names, IKeySet<TenantSync> tenants, IClusterLocks locks, CancellationToken stop) =>
 {
     await using IClusterLock import = await locks.AcquireAsync("import", stop);
     await tenants.SetAsync(names, import.Lost);
 });
 
-// Any host can ask the owner of a tenant.
+// Any host can forward a request to the host that owns the tenant.
 app.MapGet("/tenants/{name}", (string name, IKeySet<TenantSync> tenants, HttpClient http, CancellationToken stop) =>
     http.GetStringAsync(tenants.GetUri(name, $"/status?tenant={Uri.EscapeDataString(name)}"), stop)
 );

@@ -4,7 +4,9 @@ using Swarm.Jobs;
 
 namespace Swarm.Samples.Shop;
 
-/// <summary>The worker of one tenant. It prints its start and its stop, with a clock that all processes of a machine share.</summary>
+/// <summary>
+/// A per-tenant worker. Prints when it starts and stops, using timestamps that are comparable across processes on one machine.
+/// </summary>
 internal sealed class TenantSync(KeyContext tenant) : BackgroundService
 {
     public string Status => $"{tenant.Key} runs in process {Environment.ProcessId}, with the fencing token {tenant.FencingToken}";

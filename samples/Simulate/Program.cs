@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs a simulated cluster with faults for each seed. Prints one line for each seed: the result, and the hash of all events.
-// usage: Simulate FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]
+// Simulates a cluster with fault injection for each seed, and prints the result and a hash of the event trace.
+// Usage: Simulate FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]
 using System.Globalization;
 using Swarm.Testing;
 

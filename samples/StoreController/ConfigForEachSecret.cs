@@ -4,7 +4,9 @@ using Swarm.Store;
 
 namespace Swarm.Samples.StoreController;
 
-/// <summary>Gives each secret a config with the same name. Like each controller, it writes only what differs from the desired state.</summary>
+/// <summary>
+/// Creates a config with the same name for each secret. Like any controller, it writes only what differs from the desired state.
+/// </summary>
 internal sealed class ConfigForEachSecret : IController
 {
     public string Name => "config-for-each-secret";

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs a store in memory, without a cluster. A controller reacts to a write, and the change feed reports both in one entry.
+// Runs an in-memory store without a cluster. A controller reacts to a write, and the change feed reports both changes in one entry.
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Samples.StoreController;
@@ -18,7 +18,7 @@ writer.LeadershipChanged += (_, _) => leading.TrySetResult();
 writer.Start();
 await leading.Task;
 
-// The first item of a feed is the current state. Only the changes after it follow.
+// Skip the feed's first item, which is the current state. Later items contain changes.
 using FeedReader feed = writer.Feed.Subscribe();
 feed.TryRead(out _);
 await writer.SubmitAsync("add a secret", tx => tx.Create(

@@ -6,7 +6,7 @@ using RpcType = Swarm.Api.Csi.ControllerServiceCapability.Types.RPC.Types.Type;
 
 namespace Swarm.Samples.VolumePlugin;
 
-/// <summary>Creates volumes, and attaches them to nodes. The leader of the cluster calls this service.</summary>
+/// <summary>Creates volumes and attaches them to nodes. Called by the cluster leader.</summary>
 internal sealed class ControllerService(VolumeFiles files) : Controller.ControllerBase
 {
     /// <inheritdoc/>

@@ -6,7 +6,7 @@ using ServiceType = Swarm.Api.Csi.PluginCapability.Types.Service.Types.Type;
 namespace Swarm.Samples.VolumePlugin;
 
 /// <summary>Describes this plugin.</summary>
-/// <param name="position">The node of this plugin.</param>
+/// <param name="position">The node this plugin is running on.</param>
 internal sealed class IdentityService(NodePosition position) : Identity.IdentityBase
 {
     /// <inheritdoc/>

@@ -4,13 +4,13 @@ using Swarm.Api.Csi;
 namespace Swarm.Samples.VolumePlugin;
 
 /// <summary>The node on which this plugin runs.</summary>
-/// <param name="Name">The id of the node in this plugin.</param>
-/// <param name="Zone">The zone of the node. Empty if the plugin has no zones.</param>
+/// <param name="Name">The ID that this plugin uses for the node.</param>
+/// <param name="Zone">The node's zone, or an empty string if zones are not used.</param>
 internal sealed record NodePosition(string Name, string Zone)
 {
-    /// <summary>The segment of the topology that contains the zone.</summary>
+    /// <summary>The topology segment that holds the zone.</summary>
     public const string ZoneSegment = "zone";
 
-    /// <summary>Gets the topology of the node. Null if the plugin has no zones.</summary>
+    /// <summary>Gets the node's topology, or null if zones are not used.</summary>
     public Topology? Topology => Zone.Length == 0 ? null : new Topology { Segments = { [ZoneSegment] = Zone } };
 }

@@ -6,10 +6,10 @@ using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 namespace Swarm.Samples.VolumePlugin;
 
 /// <summary>
-/// Makes volumes available at a path of this node. The agent of the node calls this service. A volume is a symbolic link, which needs no
-/// permissions. A plugin for network storage mounts a file system instead.
+/// Publishes volumes at a local path. Called by the node's agent. This sample uses symbolic links, which require no privileges; a network
+/// storage plugin would mount a file system instead.
 /// </summary>
-/// <param name="position">The node of this plugin.</param>
+/// <param name="position">The node this plugin is running on.</param>
 internal sealed class NodeService(VolumeFiles files, NodePosition position) : Node.NodeBase
 {
     private const string StagedFile = "volume";
@@ -72,7 +72,7 @@ internal sealed class NodeService(VolumeFiles files, NodePosition position) : No
     /// <inheritdoc/>
     public override Task<NodeUnpublishVolumeResponse> NodeUnpublishVolume(NodeUnpublishVolumeRequest request, ServerCallContext context)
     {
-        // Deletes only the link. If the link does not exist, this call has no effect.
+        // Delete only the link, if it exists.
         if (Directory.Exists(Path.GetDirectoryName(request.TargetPath)))
         {
             File.Delete(request.TargetPath);

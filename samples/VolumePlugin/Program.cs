@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.Samples.VolumePlugin;
 
 // Run on each node: VolumePlugin --socket /run/files.sock --data /mnt/shared --node node-1 [--zone east]
-// All nodes must have the same files in --data, for example with NFS.
+// The --data directory must be shared by all nodes, for example over NFS.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string Require(string name) =>
     builder.Configuration[name]

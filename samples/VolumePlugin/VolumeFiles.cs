@@ -4,8 +4,8 @@ using Grpc.Core;
 namespace Swarm.Samples.VolumePlugin;
 
 /// <summary>
-/// The volumes on disk. Each volume is a directory. A second directory lists the nodes to which the volume is attached, as empty files. All
-/// methods can be repeated, because the cluster repeats calls after errors.
+/// Stores each volume as a directory. A second directory holds an empty file for each node the volume is attached to. All methods are
+/// idempotent because the cluster retries failed calls.
 /// </summary>
 /// <param name="root">The directory that all nodes share.</param>
 internal sealed class VolumeFiles(string root)
@@ -33,7 +33,7 @@ internal sealed class VolumeFiles(string root)
         Directory.CreateDirectory(NodesOf(id));
     }
 
-    /// <summary>Deletes a volume with its content.</summary>
+    /// <summary>Deletes a volume and its contents.</summary>
     public void Delete(string id)
     {
         if (Directory.Exists(NodesOf(id)) && Directory.EnumerateFiles(NodesOf(id)).Any())
@@ -46,7 +46,7 @@ internal sealed class VolumeFiles(string root)
     }
 
     /// <summary>Attaches a volume to a node.</summary>
-    /// <param name="id">The volume.</param>
+    /// <param name="id">The volume ID.</param>
     /// <param name="isShared">Whether several nodes can use the volume at the same time.</param>
     public void Attach(string id, string node, bool isShared)
     {
@@ -77,7 +77,7 @@ internal sealed class VolumeFiles(string root)
     public string Find(string id) =>
         Directory.Exists(ContentOf(id)) ? ContentOf(id) : throw Error(StatusCode.NotFound, $"volume {id} does not exist");
 
-    /// <summary>Creates the error for a call.</summary>
+    /// <summary>Creates a gRPC exception with the given status.</summary>
     public static RpcException Error(StatusCode code, string message) => new(new Status(code, message));
 
     private string ContentOf(string id) => Path.Combine(root, "volumes", CheckName(id));

@@ -6,14 +6,14 @@ using System.Text;
 
 namespace WebReplica;
 
-/// <summary>Handles one connection with one request and one response.</summary>
+/// <summary>Serves a single HTTP request per connection.</summary>
 internal static class HttpConnection
 {
     private const int MaxHeadBytes = 8 * 1024;
     private const int TimeoutMilliseconds = 5_000;
     private static int s_open;
 
-    /// <summary>Gets whether a client waits for its response.</summary>
+    /// <summary>Gets whether any client is waiting for a response.</summary>
     public static bool AnyOpen => Volatile.Read(ref s_open) > 0;
 
     /// <summary>Counts a connection as open. Call it before <see cref="Serve"/>.</summary>
@@ -83,7 +83,7 @@ internal static class HttpConnection
         static string Variable(string name) => Environment.GetEnvironmentVariable($"SWARM_{name}") is { Length: > 0 } value ? value : "-";
     }
 
-    // Reads up to the empty line, so that the client has sent the complete request before the response.
+    // Read through the blank line that follows the headers, so the response isn't sent before the request is complete.
     private static string? ReadRequestLine(Socket socket)
     {
         byte[] head = new byte[MaxHeadBytes];

@@ -7,9 +7,8 @@ using System.Runtime.InteropServices;
 namespace WebReplica;
 
 /// <summary>
-/// A web server with one page that shows the service, the task, the node and the client. Options: --port N (default 0, the system selects a
-/// port) and --address A (default 127.0.0.1). Writes its port to the file in SWARM_PORTS_FILE. After a stop signal, it first completes all
-/// open requests.
+/// A web server with one page that shows the service, task, node and client. Accepts --port N (default 0, any free port) and --address A
+/// (default 127.0.0.1). Writes its port to the file named by SWARM_PORTS_FILE, and drains in-flight requests on shutdown.
 /// </summary>
 internal static class Program
 {
@@ -51,13 +50,13 @@ internal static class Program
         }
     }
 
-    // Clients can have connected before the signal, and the program may not have accepted their connections yet.
+    // Drain before exiting: connections made before the signal may still be in the accept backlog.
     private static void OnSignal(PosixSignalContext context, Socket listener)
     {
         context.Cancel = true;
         Console.WriteLine($"{context.Signal}: exiting");
 
-        // One check is not sufficient: a connection that was just accepted may not count as open yet.
+        // Require several consecutive idle checks, because a newly accepted connection may not be counted as open yet.
         for (int i = 0, idle = 0; i < MaxStopMilliseconds && idle < IdleMilliseconds; i++)
         {
             idle = listener.Poll(0, SelectMode.SelectRead) || HttpConnection.AnyOpen ? 0 : idle + 1;

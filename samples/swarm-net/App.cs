@@ -6,7 +6,7 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Samples.Net;
 
-/// <summary>The command line.</summary>
+/// <summary>The command-line interface.</summary>
 internal static class App
 {
     private const int Failure = 1;
@@ -14,7 +14,7 @@ internal static class App
     /// <summary>Runs one command.</summary>
     /// <param name="output">Receives the output.</param>
     /// <param name="error">Receives errors.</param>
-    /// <param name="arguments">The arguments of the command line.</param>
+    /// <param name="arguments">The command-line arguments.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(TextWriter output, TextWriter error, string[] arguments)
     {

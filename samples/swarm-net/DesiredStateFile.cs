@@ -25,7 +25,7 @@ internal static class DesiredStateFile
         UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
     };
 
-    /// <summary>Reads a file.</summary>
+    /// <summary>Parses a JSON file that describes the desired networks.</summary>
     /// <exception cref="IOException">The file cannot be read.</exception>
     /// <exception cref="JsonException">The content is invalid. The message contains the position.</exception>
     public static HostNetworks Read(FileInfo file)

@@ -8,13 +8,13 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Samples.Net;
 
-/// <summary>Checks in a temporary network namespace whether this machine supports overlay networks. Shows how to fix problems.</summary>
+/// <summary>Uses a temporary network namespace to test for overlay network support, and suggests fixes for any problems.</summary>
 internal static class Doctor
 {
     private const int TunnelPort = 4789;
 
-    /// <summary>Checks this machine.</summary>
-    /// <returns>Whether overlay networks work on this machine. Optional features can be missing.</returns>
+    /// <summary>Runs the checks and prints the results.</summary>
+    /// <returns>Whether overlay networks work on this machine, even if optional features are missing.</returns>
     public static bool Examine(TextWriter output)
     {
         bool isFine = true;

@@ -7,16 +7,16 @@ using Swarm.Samples.RaftTool.Commands;
 
 namespace Swarm.Samples.RaftTool;
 
-/// <summary>The command line of the tool.</summary>
+/// <summary>The command-line interface.</summary>
 internal static class App
 {
-    /// <summary>The exit code of a command that failed, and of <c>verify</c> if it found errors.</summary>
+    /// <summary>The exit code returned when a command fails or <c>verify</c> finds errors.</summary>
     public const int Failure = 1;
 
-    /// <summary>Runs one command line.</summary>
+    /// <summary>Parses and runs a command.</summary>
     /// <param name="output">Receives the output.</param>
     /// <param name="error">Receives error messages.</param>
-    /// <param name="time">The clock, for certificates.</param>
+    /// <param name="time">The clock used for certificate operations.</param>
     /// <returns>The exit code.</returns>
     public static int Run(TextWriter output, TextWriter error, TimeProvider time, string[] arguments)
     {
@@ -45,7 +45,7 @@ internal static class App
         }
         catch (Exception e)
         {
-            // Even an unexpected error is reported in one line.
+            // Report unexpected errors on one line too, without a stack trace.
             error.WriteLine($"Error: internal error: {e.GetType().Name}: {e.Message}");
             return Failure;
         }

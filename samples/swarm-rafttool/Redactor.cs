@@ -9,14 +9,14 @@ using Swarm.Api.Objects;
 namespace Swarm.Samples.RaftTool;
 
 /// <summary>
-/// Removes secrets from objects. It changes the objects in place, so use it only for objects that this program has read itself.
+/// Redacts secrets from store objects. Objects are modified in place, so pass only instances that this tool deserialized.
 /// </summary>
 internal static class Redactor
 {
     private const string Placeholder = "[REDACTED]";
     private static readonly ByteString Bytes = ByteString.CopyFromUtf8(Placeholder);
 
-    /// <summary>Removes the secrets from the object of an action.</summary>
+    /// <summary>Redacts secrets from the object that a store action targets.</summary>
     public static void Redact(StoreAction action)
     {
         switch (action.TargetCase)
@@ -42,8 +42,8 @@ internal static class Redactor
         }
     }
 
-    /// <summary>Removes the secrets from an object, if it can contain any.</summary>
-    /// <param name="o">The object.</param>
+    /// <summary>Redacts any secrets in an object.</summary>
+    /// <param name="o">The object to redact.</param>
     public static void Redact(IMessage o)
     {
         switch (o)
@@ -100,7 +100,7 @@ internal static class Redactor
         }
     }
 
-    // Many programs get their passwords from environment variables. Some log and volume drivers get them from their options.
+    // Environment variables often hold passwords, as do the options of some log and volume drivers.
     private static void Redact(TaskSpec? work)
     {
         HideValues(work?.LogDriver);
@@ -134,7 +134,7 @@ internal static class Redactor
             return;
         }
 
-        // Only the executor knows where this payload contains secrets.
+        // Only the executor understands this payload, so redact all of it.
         payload.Value = Hidden(payload.Value);
     }
 

@@ -6,7 +6,7 @@ namespace Swarm.Samples.RaftTool;
 /// <summary>The options that all commands share: the state directory and its unlock key.</summary>
 internal sealed class StateDirectoryOptions
 {
-    /// <summary>Gets the option for the state directory.</summary>
+    /// <summary>Gets the <c>--state-dir</c> option.</summary>
     public Option<string> StateDirectory { get; } =
         new("--state-dir", "-d")
         {
@@ -16,7 +16,7 @@ internal sealed class StateDirectoryOptions
             HelpName = "directory",
         };
 
-    /// <summary>Gets the option for the unlock key of a locked manager.</summary>
+    /// <summary>Gets the <c>--unlock-key</c> option, which is required for a locked manager.</summary>
     public Option<string> UnlockKey { get; } =
         new("--unlock-key")
         {
@@ -32,8 +32,8 @@ internal sealed class StateDirectoryOptions
 
     /// <summary>Creates a command that uses the state directory.</summary>
     /// <param name="name">The name of the command.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="symbols">The arguments and options of the command.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="symbols">The command's arguments and options.</param>
     /// <param name="run">Runs the command and returns the exit code.</param>
     public Command CreateCommand(string name, string description, IEnumerable<Symbol> symbols, Func<StoppedManager, ParseResult, int> run)
     {

@@ -9,8 +9,8 @@ using Swarm.Store;
 namespace Swarm.Samples.RaftTool;
 
 /// <summary>
-/// The state directory of a stopped manager. It stays locked until this object is disposed, so that no node can start with it. This class
-/// changes nothing in it.
+/// Provides read-only access to a stopped manager's state directory. Holds the directory lock until disposed, so that no node can start
+/// from it.
 /// </summary>
 internal sealed class StoppedManager : IDisposable
 {
@@ -24,27 +24,27 @@ internal sealed class StoppedManager : IDisposable
         Recovery = found;
     }
 
-    /// <summary>Gets the directory.</summary>
+    /// <summary>Gets the full path of the state directory.</summary>
     public string Directory { get; }
 
-    /// <summary>Gets the keys; null if nothing is encrypted.</summary>
+    /// <summary>Gets the encryption keys, or null if the data is not encrypted.</summary>
     public ManagerKeys? Keys { get; }
 
-    /// <summary>Gets the state with which the manager would start.</summary>
+    /// <summary>Gets the Raft state that the manager would recover at startup.</summary>
     public RaftRecovery Recovery { get; }
 
-    /// <summary>Gets the directory of the log.</summary>
+    /// <summary>Gets the Raft log directory.</summary>
     public string RaftDirectory => Path.Combine(Directory, "raft");
 
-    /// <summary>Gets all entries of the log, including those that are not committed.</summary>
+    /// <summary>Gets all log entries, including uncommitted ones.</summary>
     public ReadOnlyMemory<LogEntry> Entries => Recovery.State.Entries;
 
-    /// <summary>Gets the last entry that is known to be committed.</summary>
+    /// <summary>Gets the index of the last entry known to be committed.</summary>
     public ulong Committed => Math.Max(Recovery.State.HardState.Commit, Recovery.State.Snapshot.Index);
 
     /// <summary>Opens a state directory.</summary>
     /// <param name="directory">The state directory.</param>
-    /// <param name="unlockKey">The unlock key of a locked manager; null if there is none.</param>
+    /// <param name="unlockKey">The unlock key, or null if the manager is not locked.</param>
     /// <exception cref="SwarmException">The directory does not belong to a manager, or it is in use.</exception>
     public static StoppedManager Open(string directory, UnlockKey? unlockKey)
     {
@@ -61,7 +61,7 @@ internal sealed class StoppedManager : IDisposable
         IDisposable? directoryLock = null;
         try
         {
-            // Use the lock only if a node created it, because reading must not create files.
+            // Only take the lock if the file already exists, because inspection must not create files.
             string path = Path.Combine(full, "lock");
             directoryLock = File.Exists(path) ? SystemBlockFileSystem.Instance.Lock(path) : null;
             ManagerKeys? keys = ManagerKeys.Inspect(full, unlockKey);
@@ -94,9 +94,9 @@ internal sealed class StoppedManager : IDisposable
         }
     }
 
-    /// <summary>Reads the snapshot, one object at a time.</summary>
+    /// <summary>Streams the snapshot to a callback.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="read">Reads the content of the snapshot; null if there is no snapshot.</param>
+    /// <param name="read">A callback that receives the snapshot stream, or null if there is no snapshot.</param>
     /// <returns>The result of <paramref name="read"/>.</returns>
     public T ReadSnapshot<T>(Func<Stream?, T> read)
     {
@@ -116,13 +116,13 @@ internal sealed class StoppedManager : IDisposable
         }
     }
 
-    /// <summary>Opens the content of the snapshot. There must be a snapshot.</summary>
-    /// <returns>The content.</returns>
+    /// <summary>Opens the snapshot, which must exist.</summary>
+    /// <returns>A stream over the snapshot's contents.</returns>
     public SnapshotReadStream OpenSnapshot() =>
         RaftDisk.OpenSnapshot(new RaftDiskOptions { Directory = RaftDirectory, Cipher = Keys?.Cipher }, Recovery.State.Snapshot);
 
-    /// <summary>Creates the store from the snapshot and all committed entries.</summary>
-    /// <param name="rejected">Receives the index of each entry without effect, and the reason.</param>
+    /// <summary>Rebuilds the store from the snapshot and all committed entries.</summary>
+    /// <param name="rejected">Called with the index and reason for each rejected entry.</param>
     public StoreView Replay(Action<ulong, string>? rejected = null) =>
         ReadSnapshot(content => StoreReplay.Run(Recovery.State, content, rejected));
 

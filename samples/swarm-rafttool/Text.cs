@@ -5,16 +5,16 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Samples.RaftTool;
 
-/// <summary>Formats objects as JSON, in the standard format of Protocol Buffers.</summary>
+/// <summary>Formats messages using the standard Protobuf JSON mapping.</summary>
 internal static class Text
 {
     private static readonly JsonFormatter Formatter = new(
         JsonFormatter.Settings.Default.WithIndentation().WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor))
     );
 
-    /// <summary>Formats one object.</summary>
-    /// <param name="message">The object.</param>
-    /// <returns>JSON with several lines.</returns>
+    /// <summary>Formats a message as JSON.</summary>
+    /// <param name="message">The message to format.</param>
+    /// <returns>The indented JSON.</returns>
     public static string Of(IMessage message)
     {
         try
@@ -23,7 +23,7 @@ internal static class Text
         }
         catch (InvalidOperationException)
         {
-            // Only the executor knows the type of this payload. Print its bytes instead.
+            // The payload type is executor-specific, so fall back to printing its raw bytes.
             return JsonFormatter.ToDiagnosticString(message);
         }
     }

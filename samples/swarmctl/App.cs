@@ -6,19 +6,19 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Creates and runs the command line.</summary>
+/// <summary>Builds and runs the command-line interface.</summary>
 internal static class App
 {
-    /// <summary>The exit code of a command that failed. SwarmKit's tool uses 255.</summary>
+    /// <summary>The exit code for a failed command. SwarmKit's swarmctl uses 255.</summary>
     public const int Failure = 1;
 
-    /// <summary>The exit code after Ctrl-C, as in shells.</summary>
+    /// <summary>The conventional shell exit code for Ctrl-C.</summary>
     public const int Interrupted = 130;
 
-    /// <summary>Runs one command line.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <param name="arguments">The arguments of the program.</param>
-    /// <param name="cancellationToken">Stops the run.</param>
+    /// <summary>Parses and runs a command.</summary>
+    /// <param name="cli">The CLI context.</param>
+    /// <param name="arguments">The command-line arguments.</param>
+    /// <param name="cancellationToken">Cancels the command.</param>
     /// <returns>The exit code.</returns>
     public static async Task<int> RunAsync(Cli cli, string[] arguments, CancellationToken cancellationToken = default)
     {
@@ -49,7 +49,7 @@ internal static class App
         }
         catch (OperationCanceledException)
         {
-            // The user pressed Ctrl-C, or a program such as "head" needs no more output.
+            // The user pressed Ctrl-C, or a reader such as "head" closed the pipe.
             return Interrupted;
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
@@ -59,20 +59,19 @@ internal static class App
         }
         catch (Exception e)
         {
-            // An unexpected exception is a bug in this program. The user still gets one line instead of a stack trace.
+            // Anything else is a bug in swarmctl, but still print one line rather than a stack trace.
             await cli.Error.WriteLineAsync($"Error: internal error: {e.GetType().Name}: {e.Message}");
             return Failure;
         }
     }
 
     /// <summary>
-    /// Gets the settings of the parser. A value can start with '@', for example <c>--cron @daily</c>. By default, the parser would read a file
-    /// with this name.
+    /// Gets the parser settings. Response files are disabled so that values can start with '@', as in <c>--cron @daily</c>.
     /// </summary>
     internal static ParserConfiguration Configuration => new() { ResponseFileTokenReplacer = null };
 
     /// <summary>Creates the root command with all subcommands.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static RootCommand Build(Cli cli)
     {
         var root = new RootCommand("Control a swarm cluster")
@@ -113,7 +112,7 @@ internal static class App
         return root;
     }
 
-    // The parser uses a flag that it does not know as an argument. So without this check, "service create --replcas 3 nginx" would create a
+    // The parser treats unknown flags as positional arguments. Without this check, "service create --replcas 3 nginx" would create a
     // service with the image "3".
     private static string? FindError(ParseResult result)
     {

@@ -6,23 +6,23 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The environment of one run: output, clock and connection.</summary>
+/// <summary>The context shared by all commands: output writers, clock and cluster connection.</summary>
 /// <param name="output">The writer for results.</param>
 /// <param name="error">The writer for errors.</param>
 /// <param name="connect">Creates a client for a control socket.</param>
-/// <param name="live">True if the output is a terminal, where the program can redraw its progress.</param>
+/// <param name="live">Whether output goes to a terminal, so progress can be redrawn in place.</param>
 internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time, Func<string, SwarmClient> connect, bool live)
 {
-    /// <summary>The environment variable with the path of the control socket.</summary>
+    /// <summary>The environment variable that specifies the control socket path.</summary>
     public const string SocketVariable = "SWARM_SOCKET";
 
-    /// <summary>The environment variable with the path of a client file.</summary>
+    /// <summary>The environment variable that specifies the client file path.</summary>
     public const string ClientVariable = "SWARM_CLIENT";
 
-    // Commands that only show something. They also work while the managers have no leader.
+    // Read-only commands that can run while the cluster has no leader.
     private static readonly string[] Shows = ["ls", "inspect", "ps", "why", "history", "services"];
 
-    // Other names of commands, as in docker. Only stacks have commands with the names deploy and rm.
+    // Docker-compatible aliases. The "deploy" and "rm" entries apply only to stack commands.
     private static readonly Dictionary<string, string[]> Aliases = new(StringComparer.Ordinal)
     {
         ["ls"] = ["list"],
@@ -42,19 +42,19 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     /// <summary>Gets the clock.</summary>
     public TimeProvider Time => time;
 
-    /// <summary>Gets whether the output is a terminal, where the program can redraw its progress.</summary>
+    /// <summary>Gets whether output goes to a terminal, so progress can be redrawn in place.</summary>
     public bool IsLive => live;
 
-    /// <summary>Gets the resolver for the digests of images. Null if this run never contacts a registry.</summary>
+    /// <summary>Gets the image digest resolver, or null if registry lookups are disabled.</summary>
     public ImageResolver? Images { get; init; }
 
-    /// <summary>Gets the function that opens the standard streams as bytes.</summary>
+    /// <summary>Gets the function that opens the raw standard streams.</summary>
     public Func<StandardStreams> OpenStreams { get; init; } = StandardStreams.Open;
 
-    /// <summary>Gets the function that checks whether nobody reads the output any longer. Default: somebody does.</summary>
+    /// <summary>Gets the function that detects a closed output pipe. The default always returns false.</summary>
     public Func<bool> IsOutputClosed { get; init; } = static () => false;
 
-    /// <summary>Gets the flag with the path of the control socket.</summary>
+    /// <summary>Gets the flag that specifies the control socket path.</summary>
     public Option<string> Socket { get; } =
         new("--socket", "-s")
         {
@@ -65,7 +65,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
                 Environment.GetEnvironmentVariable(SocketVariable) is { Length: > 0 } path ? path : DefaultSocket,
         };
 
-    /// <summary>Gets the flag with the path of a client file.</summary>
+    /// <summary>Gets the flag that specifies the client file path.</summary>
     public Option<string?> ClientFile { get; } =
         new("--client")
         {
@@ -76,11 +76,11 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
             HelpName = "path",
         };
 
-    /// <summary>Gets the flag that prints ids instead of names.</summary>
+    /// <summary>Gets the flag that prints IDs instead of names.</summary>
     public Option<bool> NoResolve { get; } =
         new("--no-resolve", "-n") { Description = "Do not try to map IDs to names when displaying them", Recursive = true };
 
-    /// <summary>Gets the flag that also shows an earlier state.</summary>
+    /// <summary>Gets the flag that allows stale reads while the cluster has no leader.</summary>
     public Option<bool> EarlierState { get; } =
         new("--earlier-state")
         {
@@ -88,8 +88,8 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
             Recursive = true,
         };
 
-    /// <summary>Throws an error for the user if a condition is false.</summary>
-    /// <param name="message">The error message: one line.</param>
+    /// <summary>Throws a user-facing error if a condition is false.</summary>
+    /// <param name="message">The one-line error message.</param>
     /// <exception cref="SwarmException">The condition is false.</exception>
     public static void Require(bool condition, string message)
     {
@@ -101,8 +101,8 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
 
     /// <summary>Creates a command that performs an action.</summary>
     /// <param name="name">The name of the command.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="symbols">The arguments and options of the command.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="symbols">The command's arguments and options.</param>
     /// <param name="run">The action.</param>
     public Command CreateCommand(string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task> run) =>
         CreateCommandWithExitCode(name, description, symbols, async invocation =>
@@ -113,8 +113,8 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
 
     /// <summary>Creates a command whose action returns the exit code.</summary>
     /// <param name="name">The name of the command.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="symbols">The arguments and options of the command.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="symbols">The command's arguments and options.</param>
     /// <param name="run">The action.</param>
     public Command CreateCommandWithExitCode(string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task<int>> run)
     {
@@ -143,7 +143,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         return command;
     }
 
-    // A script must not decide with an earlier state, except if it requests this state.
+    // Scripts must opt in to stale reads so that they don't act on outdated state by accident.
     private bool AcceptsEarlierState(ParseResult result) =>
         Shows.Contains(result.CommandResult.Command.Name) && (live || result.GetValue(EarlierState));
 
@@ -154,7 +154,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         {
             if (Interlocked.Increment(ref warnings) == 1)
             {
-                // After a restart, the manager does not know when it lost its leader.
+                // Say "at least" because a restarted manager doesn't know when the leader was lost.
                 error.WriteLine(
                     "Warning: this is an earlier state, because the managers have had no leader for at least "
                         + $"{Human.FormatDuration(time.GetUtcNow() - since).ToLowerInvariant()}. Start more than half of the managers."
@@ -163,9 +163,11 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         });
     }
 
-    /// <summary>Connects to the cluster. A flag has priority over the variables, and a client file over a socket.</summary>
+    /// <summary>Connects to the cluster. Flags take precedence over environment variables, and a client file over a socket.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <exception cref="SwarmException">The user set two connections, or the client file cannot be read.</exception>
+    /// <exception cref="SwarmException">
+    /// Both <c>--client</c> and <c>--socket</c> were specified, or the client file cannot be read.
+    /// </exception>
     public SwarmClient Connect(ParseResult result)
     {
         bool isSocketSet = result.IsSet(Socket);
@@ -175,9 +177,9 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         return string.IsNullOrEmpty(file) ? connect(result.GetValue(Socket)!) : SwarmClient.FromFile(file, time);
     }
 
-    /// <summary>Creates a command that only contains other commands. Without a subcommand, it prints its help.</summary>
+    /// <summary>Creates a command group, which prints its help when invoked without a subcommand.</summary>
     /// <param name="name">The name of the command.</param>
-    /// <param name="description">One line of help.</param>
+    /// <param name="description">The one-line help text.</param>
     /// <param name="commands">The subcommands.</param>
     public static Command CreateGroup(string name, string description, params Command[] commands)
     {

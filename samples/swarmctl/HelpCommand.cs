@@ -3,11 +3,11 @@ using System.CommandLine;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl help</c>, which prints the same as the flag <c>--help</c>.</summary>
+/// <summary>The <c>swarmctl help</c> command, which is equivalent to <c>--help</c>.</summary>
 internal static class HelpCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Argument<string[]> path = new("command") { Description = "Command, such as: service create", Arity = ArgumentArity.ZeroOrMore };

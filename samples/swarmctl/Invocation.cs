@@ -8,11 +8,11 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>One run of a command.</summary>
-/// <param name="Cli">The environment of the run.</param>
+/// <summary>The context for a single command invocation.</summary>
+/// <param name="Cli">The CLI context.</param>
 /// <param name="Result">The parsed command line.</param>
-/// <param name="Client">The client of the cluster.</param>
-/// <param name="Cancellation">Stops the run.</param>
+/// <param name="Client">The cluster client.</param>
+/// <param name="Cancellation">Cancels the command.</param>
 internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Client, CancellationToken Cancellation)
 {
     /// <summary>Gets the writer for results.</summary>
@@ -28,14 +28,14 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
 
     /// <summary>Gets the value of an option.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
-    /// <returns>The value, or the default value if the option is missing.</returns>
+    /// <returns>The value, or the default if the option was omitted.</returns>
     public T? Get<T>(Option<T> option) => Result.GetValue(option);
 
     /// <summary>
-    /// Ends the command if nobody reads its output any longer, for example after <c>| head -n 1</c>. Commands that continue until Ctrl-C call this
-    /// method after each write.
+    /// Cancels the command if its output pipe has been closed, for example by <c>| head -n 1</c>. Streaming commands call this after each
+    /// write.
     /// </summary>
-    /// <exception cref="OperationCanceledException">Nobody reads the output.</exception>
+    /// <exception cref="OperationCanceledException">The output pipe is closed.</exception>
     public void RequireReader()
     {
         if (Cli.IsOutputClosed())
@@ -44,10 +44,10 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
         }
     }
 
-    /// <summary>Performs an action for each value of an argument. If it fails for a value, the other values are still processed.</summary>
+    /// <summary>Runs an action for each value of an argument, continuing after errors unless the cluster is unavailable.</summary>
     /// <param name="run">The action.</param>
-    /// <returns>Completes after the last value.</returns>
-    /// <exception cref="SwarmException">The last error. The earlier errors were printed.</exception>
+    /// <returns>A task that completes when all values have been processed.</returns>
+    /// <exception cref="SwarmException">The action failed. The last error is thrown and earlier ones are printed.</exception>
     public Task ForEachAsync(Argument<string[]> argument, Func<string, Task> run) => ForEachAsync(Get(argument), run);
 
     /// <summary>Runs an action for each value, continuing after errors.</summary>
@@ -81,14 +81,14 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
         }
     }
 
-    /// <summary>Reads the names of services, nodes and networks. With --no-resolve, ids take the place of the names.</summary>
+    /// <summary>Fetches service, node and network names. With --no-resolve, IDs are used instead.</summary>
     public Task<Names> ReadNamesAsync() => Names.ReadAsync(Client, !Get(Cli.NoResolve), Cancellation);
 
-    /// <summary>Prints objects as ids, JSON, a table or with a template, as the flags select.</summary>
+    /// <summary>Prints objects in the format that the flags select: IDs, JSON, a table or a template.</summary>
     /// <typeparam name="T">The type of the objects.</typeparam>
     /// <param name="flags">The flags that select the format.</param>
-    /// <param name="id">Gets the id of an object.</param>
-    /// <param name="table">Creates the table. It has one row for each object, in the same order.</param>
+    /// <param name="id">Gets an object's ID.</param>
+    /// <param name="table">Creates a table with one row per object, in the same order.</param>
     public void PrintList<T>(ListFlags flags, IReadOnlyList<T> objects, Func<T, string> id, Func<TextTable> table)
         where T : IMessage
     {
@@ -116,9 +116,9 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
         }
     }
 
-    /// <summary>Prints warnings, each with a full stop at its end.</summary>
-    /// <param name="warnings">The texts.</param>
-    /// <returns>Completes when they are printed.</returns>
+    /// <summary>Prints warnings, ending each with a period.</summary>
+    /// <param name="warnings">The warning messages.</param>
+    /// <returns>A task that completes when the warnings have been printed.</returns>
     public async Task WarnAsync(IEnumerable<string> warnings)
     {
         foreach (string warning in warnings)
@@ -127,10 +127,10 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
         }
     }
 
-    /// <summary>Prints what a new spec does to the data of a service. Call this before the change.</summary>
+    /// <summary>Warns if a new spec puts a service's data at risk. Call this before applying the spec.</summary>
     /// <param name="spec">The new spec.</param>
-    /// <param name="stored">The current spec. Null for a new service.</param>
-    /// <returns>Completes when the warnings are printed.</returns>
+    /// <param name="stored">The current spec, or null for a new service.</param>
+    /// <returns>A task that completes when the warnings have been printed.</returns>
     public async Task WarnAboutDataAsync(ServiceSpec spec, ServiceSpec? stored) =>
         await WarnAsync(await Client.Services.FindDataRisksAsync(spec, stored, cancellationToken: Cancellation));
 }

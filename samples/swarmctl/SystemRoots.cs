@@ -4,12 +4,12 @@ using System.Runtime.Versioning;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The root certificates of the operating system, which this program never trusts.</summary>
+/// <summary>Controls loading of the system root certificates, which cluster connections never use.</summary>
 internal static partial class SystemRoots
 {
     /// <summary>
-    /// Prevents .NET from reading these certificates. On Linux, .NET reads several hundred files for the first TLS connection of a process,
-    /// even if the program trusts only its own root. Call this method before that connection.
+    /// Prevents .NET from loading the system root certificates. On Linux, the first TLS connection reads several hundred files even if only
+    /// a custom root is trusted, so call this before connecting.
     /// </summary>
     public static void Ignore()
     {

@@ -5,11 +5,11 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl version</c>.</summary>
+/// <summary>The <c>swarmctl version</c> command.</summary>
 internal static class VersionCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI environment.</param>
     public static Command Build(Cli cli)
     {
         var command = new Command("version", "Print version number of swarmctl");

@@ -7,12 +7,12 @@ using Swarmd.DockerApi;
 
 namespace Swarmd;
 
-/// <summary>The options of swarmd for its cluster: which cluster the node joins, and the settings of a new cluster.</summary>
+/// <summary>The swarmd options for joining a cluster or configuring a new one.</summary>
 internal static class ClusterFlags
 {
     private const uint MaxElectionTick = 10_000;
 
-    // A busy manager can need more than a minute. Other errors, such as a wrong address or token, end the start earlier.
+    // A busy manager can take over a minute to respond. Errors such as a wrong address or token fail startup sooner.
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(3);
 
     private static readonly Option<string> JoinAddr = new("--join-addr")
@@ -103,21 +103,21 @@ internal static class ClusterFlags
             DataPathPort,
         ];
 
-    /// <summary>Gets the options that only apply to the creation of a cluster.</summary>
+    /// <summary>Gets the options that apply only when creating a cluster.</summary>
     public static Option[] ForNewClusters => [AutoLock, ExternalCa];
 
-    /// <summary>Gets the options that only apply to the start of a node that continues to run.</summary>
+    /// <summary>Gets the options that apply only when starting a long-running node.</summary>
     public static Option[] ForStarts => [ForceNewCluster];
 
-    /// <summary>Gets whether the command line names a cluster to join.</summary>
+    /// <summary>Determines whether the command line specifies a cluster to join.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <returns>True if there is an address or a token.</returns>
+    /// <returns>True if a join address or token is set.</returns>
     public static bool HasClusterToJoin(ParseResult parsed) =>
         parsed.GetValue(JoinAddr)!.Length > 0 || parsed.GetValue(JoinToken)!.Length > 0;
 
-    /// <summary>Checks whether the node would have to create a cluster, although the user forbids it.</summary>
+    /// <summary>Checks whether starting the node would create a cluster despite --no-new-cluster.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <returns>The error. Null if the node can start.</returns>
+    /// <returns>An error message, or null if the node can start.</returns>
     public static string? FindMissingCluster(ParseResult parsed, string stateDirectory) =>
         !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || Departure.HasNode(stateDirectory)
             ? null
@@ -125,11 +125,11 @@ internal static class ClusterFlags
                 + "To join a cluster, also after the loss of this directory, set --join-addr and --join-token. "
                 + "To create a new cluster, run 'swarmd init' once with the same options.";
 
-    /// <summary>Reads the options of the node.</summary>
+    /// <summary>Reads the node options.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <param name="isLeaving">True if the node starts only to leave its cluster. Then it joins and creates none.</param>
-    /// <returns>Sets the options.</returns>
-    /// <exception cref="SwarmException">An external authority is not valid.</exception>
+    /// <param name="isLeaving">True if the node is starting only to leave its cluster, and must not join or create one.</param>
+    /// <returns>A delegate that applies the options.</returns>
+    /// <exception cref="SwarmException">An --external-ca value is invalid.</exception>
     public static Action<SwarmNodeOptions> Read(ParseResult parsed, bool isLeaving)
     {
         Swarm.Api.ExternalCA[] authorities = isLeaving ? [] : [.. (parsed.GetValue(ExternalCa) ?? []).Select(ParseAuthority)];
@@ -153,9 +153,9 @@ internal static class ClusterFlags
         };
     }
 
-    /// <summary>Reads how fast managers elect a leader.</summary>
+    /// <summary>Reads the leader election timing options.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <returns>The options of the manager.</returns>
+    /// <returns>The manager's consensus options.</returns>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static ManagerConsensusOptions ReadConsensus(ParseResult parsed)
     {
@@ -170,15 +170,15 @@ internal static class ClusterFlags
             );
         }
 
-        // Containers keep a machine busy, and they continue without a leader. So an election of 3 s to 6 s costs less than needless elections.
-        // If the process of the leader ends, the next election still starts at once.
+        // Containers can load a machine heavily and keep running without a leader, so a 3 to 6 s election timeout costs less than spurious
+        // elections. An election still starts immediately if the leader's process exits.
         var options = new ManagerConsensusOptions { TickInterval = TimeSpan.FromMilliseconds(300) };
         options.Node.Core.ElectionTicks = (int)electionTick;
         options.Node.Core.HeartbeatTicks = (int)heartbeatTick;
         return options;
     }
 
-    // Docker also accepts several pools in one value.
+    // Like Docker, accept a comma-separated list of pools.
     private static string[] SplitPools(string[] values) => [.. values.SelectMany(static v => v.Split(',')).Select(static v => v.Trim())];
 
     private static Swarm.Api.ExternalCA ParseAuthority(string text)

@@ -5,14 +5,14 @@ using Swarm.Core;
 
 namespace Swarmd;
 
-/// <summary>Describes mistakes in the options of swarmd. Often, these options are in a file to which users have added lines.</summary>
+/// <summary>Describes errors in the swarmd options, which often come from a hand-edited file.</summary>
 internal static class CommandLineProblems
 {
     private const int MaxDistance = 3;
 
-    /// <summary>Describes the mistakes.</summary>
-    /// <param name="parsed">The command line. It must have errors.</param>
-    /// <returns>One sentence for each mistake.</returns>
+    /// <summary>Describes the parse errors.</summary>
+    /// <param name="parsed">A command line that failed to parse.</param>
+    /// <returns>One message per error.</returns>
     public static IEnumerable<string> Describe(ParseResult parsed)
     {
         OptionResult[] repeated =

@@ -9,9 +9,9 @@ namespace Swarmd;
 /// <summary>Creates a cluster with this node as its first manager, for <c>swarmd init</c>.</summary>
 internal static class Creation
 {
-    /// <summary>Checks whether the node can create a cluster.</summary>
+    /// <summary>Verifies that the node can create a cluster.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <exception cref="SwarmException">The node belongs to a cluster, or has one to join.</exception>
+    /// <exception cref="SwarmException">The node already belongs to a cluster or is configured to join one.</exception>
     public static void RequireNoCluster(ParseResult parsed, string stateDirectory)
     {
         if (Departure.HasNode(stateDirectory))
@@ -33,9 +33,9 @@ internal static class Creation
     }
 
     /// <summary>Creates the cluster.</summary>
-    /// <param name="node">The node. It must be started.</param>
-    /// <param name="stop">Interrupts the command.</param>
-    /// <exception cref="SwarmException">The cluster cannot start. The message says why.</exception>
+    /// <param name="node">The node, which must already be started.</param>
+    /// <param name="stop">Cancels the command.</param>
+    /// <exception cref="SwarmException">The cluster failed to start.</exception>
     public static async Task CreateAsync(SwarmNode node, CancellationToken stop)
     {
         await node.CreateClusterAsync(stop);

@@ -11,15 +11,15 @@ internal static class Departure
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Gets the option that also removes a node which the other managers cannot demote.</summary>
+    /// <summary>Gets the option to leave even if the other managers cannot demote this node.</summary>
     public static Option<bool> Force { get; } =
         new("--force", "-f")
         {
             Description = "Leave even if this is the last manager or a majority is lost. Without its last manager, the cluster ends",
         };
 
-    /// <summary>Checks whether a directory contains the state of a node.</summary>
-    /// <exception cref="SwarmException">FailedPrecondition: it contains no node of a cluster.</exception>
+    /// <summary>Throws unless the directory contains node state.</summary>
+    /// <exception cref="SwarmException">FailedPrecondition: the directory contains no node state.</exception>
     public static void RequireNode(string stateDirectory)
     {
         if (!HasNode(stateDirectory))
@@ -31,10 +31,10 @@ internal static class Departure
         }
     }
 
-    /// <summary>Gets whether a directory contains the state of a node.</summary>
+    /// <summary>Determines whether a directory contains node state.</summary>
     public static bool HasNode(string stateDirectory)
     {
-        // After a node has left its cluster, the directory still exists, but without these files.
+        // Leaving a cluster deletes these files but keeps the directory.
         string certificates = Path.Combine(stateDirectory, "certificates");
         return Directory.Exists(certificates)
             && (
@@ -43,11 +43,11 @@ internal static class Departure
             );
     }
 
-    /// <summary>Leaves the cluster. This takes at most 2 minutes.</summary>
-    /// <param name="node">The node. It must be started.</param>
-    /// <param name="force">True to leave without the other managers.</param>
-    /// <param name="stop">Interrupts the command.</param>
-    /// <exception cref="SwarmException">The node is still in the cluster. The message says what to do.</exception>
+    /// <summary>Leaves the cluster, timing out after 2 minutes.</summary>
+    /// <param name="node">The node, which must already be started.</param>
+    /// <param name="force">True to leave without coordinating with the other managers.</param>
+    /// <param name="stop">Cancels the command.</param>
+    /// <exception cref="SwarmException">The node could not leave the cluster.</exception>
     public static async Task LeaveAsync(SwarmNode node, bool force, CancellationToken stop)
     {
         if (!force && node.Status is { State: SwarmNodeState.Locked or SwarmNodeState.Failed } status)

@@ -5,14 +5,12 @@ using Swarm.Runtime.Docker;
 namespace Swarmd;
 
 /// <summary>
-/// Creates a warning if no Docker Engine responds. A node also starts without its engine, because the engine can start later, for example
-/// after a reboot. But without an engine, tasks never run, and a new user would not know why.
+/// Warns when Docker Engine is unreachable. The node starts anyway, because the engine may come up later, such as after a reboot, but users
+/// need to know why their tasks aren't running.
 /// </summary>
 internal static class EngineHint
 {
-    /// <summary>
-    /// Returns the warning. Returns null if an engine responds, or if the engine is not on this machine and was not checked.
-    /// </summary>
+    /// <summary>Returns the warning, or null if the engine is reachable. Only Unix socket addresses are checked.</summary>
     internal static string? GetWarning(Uri? configured)
     {
         Uri? endpoint = configured ?? GetDefaultAddress();
@@ -22,7 +20,7 @@ internal static class EngineHint
             : null;
     }
 
-    /// <summary>Gets the address of the engine if the command line contains none. Null if it is not valid: the executor reports this.</summary>
+    /// <summary>Gets the default engine address, or null if it is invalid, in which case the executor reports the error.</summary>
     internal static Uri? GetDefaultAddress()
     {
         try

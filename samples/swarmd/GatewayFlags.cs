@@ -7,7 +7,7 @@ using Swarm.Gateway;
 
 namespace Swarmd;
 
-/// <summary>The options of swarmd for the gateway.</summary>
+/// <summary>The swarmd gateway options.</summary>
 internal static class GatewayFlags
 {
     private static readonly TimeSpan DefaultStopTimeout = TimeSpan.FromSeconds(30);
@@ -66,7 +66,7 @@ internal static class GatewayFlags
     public static Option[] All =>
         [Gateway, Http, Https, TrustedProxies, AccessLog, MaxConnections, MaxHeaderSize, IdleTimeout, StopTimeout];
 
-    /// <summary>Adds the gateway to the services of a node, if the options request it.</summary>
+    /// <summary>Registers the gateway if --gateway is set.</summary>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static void Apply(ParseResult parsed, IServiceCollection services)
     {
@@ -84,7 +84,7 @@ internal static class GatewayFlags
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{given.Name} needs --gateway.");
         }
 
-        // Without --gateway, this closes the ports of an earlier gateway.
+        // Without --gateway, this closes any ports left open by a previous gateway.
         services.AddSwarmGatewaySystemdSockets(addresses);
     }
 

@@ -5,12 +5,12 @@ using Swarm.Hosting;
 
 namespace Swarmd;
 
-/// <summary>Stops the tasks with the node if the machine is shutting down, because they cannot continue without it then.</summary>
+/// <summary>Stops tasks along with the node when the machine is shutting down, since they cannot keep running anyway.</summary>
 internal sealed class MachineShutdown : IHostedService
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
 
-    // The host stops the node only after this callback. The start of the node can delay StartAsync for a long time.
+    // The host runs this callback before stopping the node. Register it here because node startup can delay StartAsync for a long time.
     public MachineShutdown(SwarmNode node, IHostApplicationLifetime lifetime) =>
         lifetime.ApplicationStopping.Register(() =>
         {
@@ -40,7 +40,7 @@ internal sealed class MachineShutdown : IHostedService
         }
         catch (Win32Exception)
         {
-            // There is no systemctl.
+            // systemctl is not installed.
         }
 
         return false;

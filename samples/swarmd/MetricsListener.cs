@@ -7,12 +7,12 @@ using Swarm.Core;
 namespace Swarmd;
 
 /// <summary>
-/// Serves the metrics of this process at <c>/metrics</c>, in the text format of Prometheus. Also serves the state of the node for
-/// supervisors and load balancers: <c>/healthz</c> and <c>/readyz</c>. Everyone who can connect can read them.
+/// Serves Prometheus metrics at <c>/metrics</c>, plus <c>/healthz</c> and <c>/readyz</c> probes for supervisors and load balancers. The
+/// endpoints are unauthenticated.
 /// </summary>
 internal sealed class MetricsListener : IHostedService, IAsyncDisposable
 {
-    // SwarmKit's metrics that measure the same as ours. They have no labels.
+    // SwarmKit's names for equivalent metrics. These aliases have no labels.
     private static readonly (string Ours, string SwarmKits)[] Aliases =
     [
         ("swarm.cluster.task.start.duration", "swarm_dispatcher_scheduling_delay_seconds"),
@@ -63,7 +63,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
                     .AddPrometheusExporter();
                 foreach (IGrouping<string, string> aliases in Aliases.GroupBy(static a => a.Ours, static a => a.SwarmKits))
                 {
-                    // With a view, a metric no longer has its own name. The first view keeps it.
+                    // A renaming view replaces the original metric, so add a default view to keep it.
                     metrics.AddView(aliases.Key, new MetricStreamConfiguration());
                     foreach (string alias in aliases)
                     {

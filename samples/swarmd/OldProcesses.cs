@@ -6,23 +6,23 @@ using Swarm.Runtime.Process;
 namespace Swarmd;
 
 /// <summary>
-/// The processes of tasks on a node that was started with <c>--executor process</c> before, and now without it. The cluster replaces these
-/// tasks, but the processes would continue without control.
+/// Cleans up task processes when a node that used <c>--executor process</c> restarts without it. The cluster replaces those tasks, but
+/// their processes would keep running unsupervised.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class OldProcesses
 {
-    /// <summary>Gets the directory of the processes of a node.</summary>
-    /// <param name="stateDirectory">The state directory of the node.</param>
+    /// <summary>Gets the process executor's state directory.</summary>
+    /// <param name="stateDirectory">The node's state directory.</param>
     /// <returns>The path.</returns>
     public static string GetDirectory(string stateDirectory) => Path.Combine(stateDirectory, "process");
 
-    /// <summary>Ends the processes. Does nothing if there are none.</summary>
-    /// <param name="stateDirectory">The state directory of the node.</param>
-    /// <param name="logger">Receives what was ended.</param>
+    /// <summary>Terminates any orphaned task processes.</summary>
+    /// <param name="stateDirectory">The node's state directory.</param>
+    /// <param name="logger">Logs the terminated processes.</param>
     /// <param name="stop">Cancels the wait for the processes.</param>
-    /// <returns>Completes when the processes have ended.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">Another node uses the directory.</exception>
+    /// <returns>A task that completes when the processes have exited.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">Another node is using the directory.</exception>
     public static async Task EndAsync(string stateDirectory, ILogger<ProcessExecutor> logger, CancellationToken stop)
     {
         string directory = GetDirectory(stateDirectory);

@@ -14,6 +14,5 @@ if (parsed.Errors.Count > 0)
     return 1;
 }
 
-// Disable the timeout of the command line library, because it would kill the node after 2 s. The node has its own timeout for stopping
-// its tasks.
+// Disable System.CommandLine's termination timeout, which would kill the node after 2 s. The node has its own timeout for stopping tasks.
 return await parsed.InvokeAsync(new InvocationConfiguration { ProcessTerminationTimeout = null });

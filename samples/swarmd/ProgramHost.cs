@@ -3,20 +3,20 @@ using Microsoft.Extensions.Logging.Console;
 
 namespace Swarmd;
 
-/// <summary>Creates the host of this program: its log, and how it stops.</summary>
+/// <summary>Creates the application host and configures logging and shutdown.</summary>
 internal static class ProgramHost
 {
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Creates a host without services of its own. It reads no configuration from the environment or from files.</summary>
-    /// <param name="level">The level of the log.</param>
+    /// <summary>Creates a minimal host builder that ignores environment variables and configuration files.</summary>
+    /// <param name="level">The minimum log level.</param>
     public static HostApplicationBuilder Create(LogLevel level)
     {
         HostApplicationBuilder host = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         host.Logging.SetMinimumLevel(level);
         host.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Grpc", LogLevel.Warning).AddFilter("Yarp", LogLevel.Warning);
 
-        // The error of a failed start is printed once, in one line. Do not also print the stack trace of the host.
+        // Startup failures are already printed as a single line, so suppress the host's stack trace.
         host.Logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         host.Logging.AddSimpleConsole(static console =>
         {
@@ -28,7 +28,7 @@ internal static class ProgramHost
         host.Services.Configure<HostOptions>(static o => o.ShutdownTimeout = ShutdownTimeout);
         host.Services.AddSingleton<IHostLifetime, SignalLifetime>();
 
-        // Has an effect only in a unit of systemd: reports when the program is ready, and writes the log in the format of the journal.
+        // Under systemd, enables readiness notification and journal log formatting. Otherwise a no-op.
         host.Services.AddSystemd();
         return host;
     }

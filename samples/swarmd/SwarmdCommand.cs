@@ -19,12 +19,12 @@ using Swarmd.DockerApi;
 
 namespace Swarmd;
 
-/// <summary>The command line of swarmd. It has the options of SwarmKit's swarmd, and more such as --executor.</summary>
+/// <summary>The swarmd command line, which extends the options of SwarmKit's swarmd with others such as --executor.</summary>
 internal static partial class SwarmdCommand
 {
     private const string ValidOptions = "The options are valid.";
 
-    // EX_CONFIG of sysexits.h. The service of the Debian package does not start the node again after it.
+    // EX_CONFIG from sysexits.h. The Debian package's service does not restart the node on this exit code.
     private const int ExitForConfiguration = 78;
 
     private static readonly Option<string> StateDir = Text(
@@ -199,7 +199,7 @@ internal static partial class SwarmdCommand
         return root;
     }
 
-    // If the first start of a node created the cluster, the loss of its state directory would lead to a second cluster.
+    // A separate command, because a node that creates its cluster on first start would create a second one if it lost its state directory.
     private static Command Init(IEnumerable<Option> options)
     {
         var init = new Command(
@@ -215,7 +215,7 @@ internal static partial class SwarmdCommand
         return init;
     }
 
-    // A running node locks its state directory. So the node must be stopped first. This command starts it again to leave the cluster.
+    // The node must be stopped first, because it locks its state directory. This command restarts it just long enough to leave.
     private static Command Leave(IEnumerable<Option> options)
     {
         var leave = new Command(
@@ -298,7 +298,7 @@ internal static partial class SwarmdCommand
         }
     }
 
-    // Messages of the packages also name the properties for C# programs: "--state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)".
+    // Strips the C# hints from library messages such as "--state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)".
     private static string WithoutApi(string message) => ApiHint().Replace(message, "");
 
     [GeneratedRegex(@" \(in C#: [^)]*\)|, in C#: [\w.]+")]
@@ -321,7 +321,7 @@ internal static partial class SwarmdCommand
             );
         }
 
-        // The log of a node that only creates or leaves its cluster describes its parts. Only the result matters, unless the user wants to see more.
+        // For init and leave, only the result matters, so suppress logging unless --log-level is set.
         bool isQuiet = isShort && parsed.GetResult(LogLevelName) is not { Implicit: false };
         HostApplicationBuilder host = ProgramHost.Create(isQuiet ? LogLevel.None : Level(parsed.GetValue(LogLevelName)!));
         string place = parsed.GetValue(StateDir)!;
@@ -332,7 +332,7 @@ internal static partial class SwarmdCommand
         host.Services.AddSingleton(ClusterFlags.ReadConsensus(parsed));
         if (!isShort && parsed.GetValue(ListenMetrics) is { Length: > 0 } metrics)
         {
-            // This service starts before the node, so the metrics include the start of the node.
+            // Registered before the node so that the metrics cover node startup.
             IPEndPoint address = MetricsAddress(metrics);
             host.Services.AddHealthChecks().AddSwarmNode();
             host.Services.AddHostedService(s => new MetricsListener(
@@ -447,7 +447,8 @@ internal static partial class SwarmdCommand
             GatewayFlags.Apply(parsed, host.Services);
         }
 
-        // A library must not end the process. This program does, so that its service manager restarts it. Its tasks continue meanwhile.
+        // The library must not terminate the process, so fail fast here and let the service manager restart it. Tasks keep running
+        // meanwhile.
         var mailboxes = new ThreadPoolMailboxFactory();
         mailboxes.UnhandledException += static (_, e) =>
             Environment.FailFast($"unexpected error in the part '{e.MailboxName}'", e.Exception);
@@ -464,7 +465,7 @@ internal static partial class SwarmdCommand
 
         if (isLeaving)
         {
-            // A start would write to the directory.
+            // Check first, because starting the node writes to the directory.
             Departure.RequireNode(stateDirectory);
         }
         else if (isShort)

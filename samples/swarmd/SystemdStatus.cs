@@ -7,11 +7,12 @@ using Swarm.Hosting;
 namespace Swarmd;
 
 /// <summary>
-/// Shows the health of the node in <c>systemctl status swarmd</c>. For systemd, each node that runs is active, also without a manager.
+/// Reports node health in <c>systemctl status swarmd</c>. systemd otherwise shows any running node as active, even if it cannot reach a
+/// manager.
 /// </summary>
-/// <param name="systemd">Receives the text.</param>
-/// <param name="lifetime">Reports the stop.</param>
-/// <param name="host">Has the timeout of the stop.</param>
+/// <param name="systemd">Receives status updates.</param>
+/// <param name="lifetime">Signals application shutdown.</param>
+/// <param name="host">Provides the shutdown timeout.</param>
 internal sealed class SystemdStatus(SwarmNode node, ISystemdNotifier systemd, IHostApplicationLifetime lifetime, IOptions<HostOptions> host)
     : BackgroundService
 {
@@ -19,7 +20,7 @@ internal sealed class SystemdStatus(SwarmNode node, ISystemdNotifier systemd, IH
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // systemd would kill the process after 90 s, also while the gateway waits for its requests.
+        // By default, systemd kills the process after 90 s, even if the gateway is still draining requests.
         var extension = new ServiceState($"EXTEND_TIMEOUT_USEC={(ulong)host.Value.ShutdownTimeout.TotalMicroseconds}");
         lifetime.ApplicationStopping.Register(() => systemd.Notify(extension));
         string last = "";

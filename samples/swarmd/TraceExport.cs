@@ -6,12 +6,12 @@ using Swarm.Core;
 
 namespace Swarmd;
 
-/// <summary>Sends the traces of this process to a collector of OpenTelemetry.</summary>
+/// <summary>Exports traces to an OpenTelemetry collector.</summary>
 internal static class TraceExport
 {
-    /// <summary>Adds the export to the host.</summary>
-    /// <param name="services">The services of the host.</param>
-    /// <param name="collector">The address of the collector, from the command line.</param>
+    /// <summary>Registers the trace exporter.</summary>
+    /// <param name="services">The host's service collection.</param>
+    /// <param name="collector">The collector address from the command line.</param>
     /// <param name="hostname">The name of this node.</param>
     /// <exception cref="SwarmException">The address is not valid.</exception>
     public static void Add(IServiceCollection services, string collector, string hostname)
@@ -34,7 +34,7 @@ internal static class TraceExport
                     {
                         exporter.Protocol = OtlpExportProtocol.HttpProtobuf;
 
-                        // A collector behind a proxy can have a path of its own.
+                        // Preserve the base path, since the collector may be behind a proxy.
                         exporter.Endpoint = new Uri(address.GetLeftPart(UriPartial.Path).TrimEnd('/') + "/v1/traces");
                     })
             );

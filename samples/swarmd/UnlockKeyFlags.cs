@@ -5,7 +5,7 @@ using Swarm.Manager;
 
 namespace Swarmd;
 
-/// <summary>The options of swarmd with the unlock key of a locked manager.</summary>
+/// <summary>The swarmd options that supply a locked manager's unlock key.</summary>
 internal static class UnlockKeyFlags
 {
     private static readonly Option<string> Key = new("--unlock-key")
@@ -28,14 +28,14 @@ internal static class UnlockKeyFlags
 
     /// <summary>Reads the unlock key.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <returns>The key. Empty if there is none.</returns>
+    /// <returns>The key, or an empty string if there is none.</returns>
     /// <exception cref="SwarmException">The file cannot be read.</exception>
     public static string Read(ParseResult parsed)
     {
         string key = parsed.GetValue(Key)!;
         string path = parsed.GetValue(KeyFile)!;
 
-        // After a restart of the machine, the file is missing until somebody creates it again. Managers that are not locked need no key.
+        // A missing file is not an error: a reboot can remove it, and only locked managers need a key.
         if (key.Length > 0 || !Path.Exists(path))
         {
             return key;
@@ -56,10 +56,10 @@ internal static class UnlockKeyFlags
         }
     }
 
-    /// <summary>Starts the node. If it is locked and the file with the key is missing, the error names this file.</summary>
+    /// <summary>Starts the node. If it is locked and the key file is missing, throws an error that names the file.</summary>
     /// <param name="parsed">The command line.</param>
     /// <param name="start">Starts the node.</param>
-    /// <returns>Completes when the node has started.</returns>
+    /// <returns>A task that completes when the node has started.</returns>
     /// <exception cref="SwarmException">The node cannot start.</exception>
     public static async Task ExplainLockAsync(ParseResult parsed, Func<Task> start)
     {

@@ -7,10 +7,12 @@ using Swarm.Core;
 
 namespace Swarmd;
 
-/// <summary>A web server of this program. It listens before the node starts, so that an address in use does not leave a new cluster.</summary>
+/// <summary>
+/// Base class for swarmd's web servers. They bind before the node starts, so that an address conflict does not leave a new cluster behind.
+/// </summary>
 internal abstract class WebListener : IHostedLifecycleService
 {
-    // Some requests end only with their client, for example the streams of open pages.
+    // Some requests, such as streams to open browser tabs, last until the client disconnects.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
 
     protected abstract WebApplication App { get; }
@@ -23,7 +25,7 @@ internal abstract class WebListener : IHostedLifecycleService
         return builder;
     }
 
-    /// <summary>Starts a server. The error names what it serves and the option for its address.</summary>
+    /// <summary>Starts a server. If binding fails, the error names the server and the option that sets its address.</summary>
     public static async Task ListenAsync(WebApplication app, string what, string option, CancellationToken cancellationToken)
     {
         try
@@ -64,7 +66,7 @@ internal abstract class WebListener : IHostedLifecycleService
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    // The node handles signals, and stops the web servers. So the metrics are available until the node has stopped.
+    // The node's host handles signals and stops the web servers, which keeps metrics available until the node has stopped.
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -8,49 +8,46 @@ using Swarm.Api.Ext;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Reads the content of a node's networks from a manager: tasks, services and other nodes. Opens the stream again after each error.
-/// Thread-safe.
+/// Streams a node's network state (tasks, services and other nodes) from a manager, reconnecting after errors. Thread-safe.
 /// </summary>
 /// <param name="time">The clock for <paramref name="retryDelay"/>.</param>
 /// <param name="retryDelay">
-/// The delay before the stream is opened again. Must be greater than zero. It doubles with each failure, up to 16 times this value.
+/// The initial reconnect delay, which must be positive. It doubles after each failure, up to 16 times this value.
 /// </param>
-/// <param name="logger">Receives errors. Default: no logs.</param>
+/// <param name="logger">An optional logger for errors.</param>
 internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryDelay, ILogger? logger = null)
 {
-    // Each report contains all tasks that stop. So if many tasks stop at the same time, they must share a few reports.
+    // Each report lists all stopping tasks, so throttle reports when many stop together.
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(50);
 
     private const int MaxRetryFactor = 16;
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
     private Requests? _requests;
 
-    /// <summary>Gets the ids of all tasks that this node stops now. Each new stream reports them to the manager.</summary>
-    /// <value>Default: returns no tasks.</value>
+    /// <summary>Gets the IDs of the tasks that this node is stopping, which are reported on every new stream.</summary>
+    /// <value>The default returns no tasks.</value>
     public Func<IEnumerable<string>> GetStoppingTasks { get; init; } = static () => [];
 
     /// <summary>
-    /// Reports the tasks that this node stops, so that no node sends new connections to them. Call it after <see cref="GetStoppingTasks"/> has
-    /// changed. Errors are ignored, because the next stream reports the tasks again. Calls within 50 ms share one report.
+    /// Reports stopping tasks so that no node routes new connections to them. Call it when the result of <see cref="GetStoppingTasks"/>
+    /// changes. Calls within 50 ms are coalesced, and errors are ignored because the next stream resends the report.
     /// </summary>
-    /// <returns>Completes when the report is sent. Completes immediately if there is no stream.</returns>
+    /// <returns>A task that completes when the report is sent, or immediately if no stream is open.</returns>
     public Task ReportStoppingTasksAsync() => Volatile.Read(ref _requests)?.ReportStoppingTasksAsync() ?? Task.CompletedTask;
 
-    /// <summary>Reads the stream until the session ends. Errors do not end this method.</summary>
+    /// <summary>Reads the stream until the session closes, retrying on errors.</summary>
     /// <remarks>
-    /// Each new stream starts with the number 1 and sends the complete state again. Keep the previous state until
-    /// <see cref="NetworkChanges.IsComplete"/> is true for the first time in a stream. Then remove everything that the stream did not
-    /// contain.
+    /// Each stream starts at message number 1 with a full snapshot. Keep the previous state until the stream's first message with
+    /// <see cref="NetworkChanges.IsComplete"/> set, then remove anything missing from the snapshot.
     /// </remarks>
-    /// <param name="manager">Calls the manager.</param>
+    /// <param name="manager">The connection to the manager.</param>
     /// <param name="sessionId">The id of the node's session with the manager.</param>
     /// <param name="apply">
-    /// Applies a message. Called for one message at a time, in order. When it has completed, the manager receives an acknowledgement.
-    /// Then the manager expects that this node uses the change, for example that it sends no new connections to a task that drains. If it
-    /// throws, the error is logged and a new stream starts.
+    /// Applies messages one at a time, in order. Completion is acknowledged to the manager, so the change must be in effect by then; for
+    /// example, a draining task must get no new connections. An exception is logged and restarts the stream.
     /// </param>
-    /// <param name="closed">Cancelled when the session ends.</param>
-    /// <returns>Completes when <paramref name="closed"/> is cancelled, or if the manager does not support this stream.</returns>
+    /// <param name="closed">Canceled when the session closes.</param>
+    /// <returns>A task that completes when <paramref name="closed"/> is canceled or the manager does not support the stream.</returns>
     public async Task RunAsync(
         CallInvoker manager,
         string sessionId,
@@ -136,7 +133,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
     )]
     private static partial void LogNotSupported(ILogger logger);
 
-    /// <summary>The requests of one stream, which accepts only one request at a time. Thread-safe.</summary>
+    /// <summary>Serializes writes to a request stream, which allows only one at a time. Thread-safe.</summary>
     private sealed class Requests(
         IClientStreamWriter<FollowNetworksRequest> stream,
         string sessionId,
@@ -149,7 +146,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         private Task _last = Task.CompletedTask;
         private Task _pause = Task.CompletedTask;
 
-        // The report that waits until it can be sent.
+        // The report waiting to be sent.
         private Task _report = Task.CompletedTask;
         private bool _isReportWaiting;
 
@@ -186,7 +183,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         {
             lock (_gate)
             {
-                // A task that stops after this moment needs another report.
+                // Any task that stops from now on needs a new report.
                 _isReportWaiting = false;
                 _pause = pause();
             }
@@ -194,7 +191,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
             return new FollowNetworksRequest { SessionId = sessionId, StoppingTasks = { getStoppingTasks() } };
         }
 
-        // The request is created when the stream is ready for it. So a slow stream does not collect requests with old lists of tasks.
+        // Create the request just before writing it, so that stale task lists don't pile up on a slow stream.
         private async Task SendAfterAsync(Task before, Func<FollowNetworksRequest> create)
         {
             await before;
@@ -204,7 +201,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
             }
             catch (Exception e) when (e is RpcException or InvalidOperationException or IOException or OperationCanceledException)
             {
-                // The manager has ended the stream, or the session has ended. The next read returns the reason.
+                // The stream or session has closed. The next read reports why.
             }
         }
     }

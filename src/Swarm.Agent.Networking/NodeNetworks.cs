@@ -15,13 +15,11 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>
-/// Connects the tasks of a node to the networks of the cluster: names, virtual addresses and published ports. Thread-safe.
-/// </summary>
+/// <summary>Connects a node's tasks to cluster networks, providing DNS, virtual IPs and published ports. Thread-safe.</summary>
 /// <remarks>
-/// <para>The machine is the network namespace of the thread that creates the object. The program needs root. If the machine does not support
-/// networks, all other tasks still run. The node then does not report the driver <c>overlay</c>, so it gets no tasks that need it.</para>
-/// <para>Tasks keep their connections when the program stops. The next object with the same options continues with them.</para>
+/// <para>Requires root, and treats the creating thread's network namespace as the host. On an unsupported host, the node does not advertise
+/// the <c>overlay</c> driver and runs only tasks that don't need it.</para>
+/// <para>Tasks stay connected when the process exits, and the next instance with the same options adopts them.</para>
 /// </remarks>
 internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDisposable
 {
@@ -29,12 +27,12 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     private readonly HostSupport _support;
     private readonly NetworkFollower _follower;
 
-    // Null if the machine does not support networks.
+    // Null if the host does not support cluster networking.
     private readonly MachineNetworks? _machine;
 
-    /// <summary>Creates the networks of a node. Does not change the kernel.</summary>
-    /// <param name="loggers">Creates the loggers. Default: no logs.</param>
-    /// <param name="time">The clock. Default: the system clock.</param>
+    /// <summary>Initializes a new instance without modifying the kernel.</summary>
+    /// <param name="loggers">The logger factory, or null to disable logging.</param>
+    /// <param name="time">The time provider, or null to use the system clock.</param>
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     public NodeNetworks(NodeNetworksOptions options, ILoggerFactory? loggers = null, TimeProvider? time = null)
     {
@@ -63,14 +61,14 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
 
     private static TimeSpan RetryDelay => TimeSpan.FromSeconds(1);
 
-    /// <summary>The reason why this machine cannot connect tasks to networks, in one line. Empty if it can.</summary>
+    /// <summary>A one-line explanation of why this host cannot connect tasks to networks, or empty if it can.</summary>
     public string Problem => _support.Problem;
 
-    /// <summary>Gets what does not work now in the networks of this node, for example a published port that another program uses.</summary>
-    /// <returns>One line for each error: what happened, then what to do. Empty if everything works.</returns>
+    /// <summary>Gets the node's current networking failures, such as a published port that is already in use.</summary>
+    /// <returns>One line per failure, describing the problem and its fix, or an empty list if there are none.</returns>
     public IReadOnlyList<string> GetFailures() => _machine?.GetFailures() ?? [_support.Problem];
 
-    /// <summary>Runs a check of the kind <see cref="NetworkCheckKind.Node"/>.</summary>
+    /// <summary>Runs a <see cref="NetworkCheckKind.Node"/> check.</summary>
     internal NetworkCheckResult CheckNode(NetworkCheck check)
     {
         string value = _machine is { CannotEncrypt: true } ? NetworkCheckResult.CannotEncrypt : "";
@@ -91,7 +89,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         }
         else
         {
-            // Users see it when a task needs this node.
+            // Shown to users when a task needs this node's networking.
             engine.Labels[NetworkDrivers.ProblemLabel] = _support.Problem;
         }
 
@@ -133,7 +131,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
             return _machine.ReconcileAsync(knownTaskIds, cancellationToken);
         }
 
-        // The constructor does not log this, because a program that cannot start must print only its error.
+        // Logged here rather than in the constructor, so that a failed startup prints only its error.
         NetworksLog.Unavailable(_logger, _support.Problem);
         return Task.CompletedTask;
     }
@@ -172,8 +170,8 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     }
 
     /// <summary>
-    /// Stops to change the kernel, and releases published ports and DNS servers. Tasks that still run keep their connections. Without such
-    /// tasks, all networks are removed from the machine.
+    /// Stops updating the kernel and releases published ports and DNS servers. Running tasks stay connected; if there are none, all
+    /// networks are removed from the host.
     /// </summary>
     /// <returns>A task that completes when everything is released.</returns>
     public async ValueTask DisposeAsync()
@@ -203,7 +201,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         return _machine;
     }
 
-    // A node that cannot connect tasks also acknowledges the changes. Otherwise the managers would wait for it when a task stops.
+    // Acknowledge changes even on an unsupported host, or the managers would wait for this node when draining a task.
     private Task UpdateAsync(NetworkChanges message, CancellationToken cancellationToken) =>
         _machine?.UpdateAsync(message, cancellationToken) ?? Task.CompletedTask;
 }

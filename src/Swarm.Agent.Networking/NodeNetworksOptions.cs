@@ -6,21 +6,21 @@ using System.Text;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Options for <see cref="NodeNetworks"/>. They are validated when the object is created. Do not change them after that.</summary>
+/// <summary>Options for <see cref="NodeNetworks"/>. They are validated at construction and must not be changed afterward.</summary>
 public sealed class NodeNetworksOptions
 {
     /// <summary>
-    /// The directory for the files that connect tasks to DNS servers and to the container engine. It is created if it does not exist. Each
-    /// node on a machine needs its own directory.
+    /// The directory for task DNS configuration and container networking state. It is created if necessary and must not be shared with
+    /// other nodes.
     /// </summary>
-    /// <value>No default. Required.</value>
+    /// <value>This option is required.</value>
     public string StateDirectory { get; set; } = "";
 
     /// <summary>
-    /// The name that marks the node's objects in the kernel: up to 8 lower-case letters and digits, starting with a letter. Each node on a
-    /// machine needs its own name. If it changes, the objects with the old name stay in the kernel.
+    /// The name that tags the node's kernel objects: up to 8 lowercase letters and digits, starting with a letter. It must be unique on the
+    /// machine. Changing it leaves objects with the old name in the kernel.
     /// </summary>
-    /// <value>Default: a name that follows from <see cref="StateDirectory"/>.</value>
+    /// <value>The default is derived from <see cref="StateDirectory"/>.</value>
     public string Owner
     {
         get => field.Length > 0 || StateDirectory.Length == 0 ? field : CreateOwner(StateDirectory);
@@ -28,51 +28,50 @@ public sealed class NodeNetworksOptions
     } = "";
 
     /// <summary>
-    /// The addresses for the links between the machine and the networks. Each network uses four addresses. The range must be an IPv4
-    /// network with a prefix length of 24 or less, and nothing else can use it. Two nodes on one machine need different ranges.
+    /// The address range for links between the host and its overlay networks, each of which uses four addresses. It must be an otherwise
+    /// unused IPv4 network with a prefix length of 24 or less. Nodes on the same machine need different ranges.
     /// </summary>
-    /// <value>Default: 169.254.192.0/20.</value>
+    /// <value>The default is 169.254.192.0/20.</value>
     public string Uplinks { get; set; } = "169.254.192.0/20";
 
-    /// <summary>The DNS servers for names that are not in the networks of a task, each as <c>IP:PORT</c>.</summary>
-    /// <value>Default: null, which means the servers in <c>/etc/resolv.conf</c> of this machine.</value>
+    /// <summary>The upstream DNS servers for names outside a task's networks, each as <c>IP:PORT</c>.</summary>
+    /// <value>The default is null, which uses the servers in the host's <c>/etc/resolv.conf</c>.</value>
     public IReadOnlyList<string>? DnsServers { get; set; }
 
-    /// <summary>Whether containers of a Docker Engine on this machine can join the networks.</summary>
-    /// <value>Default: true.</value>
+    /// <summary>Whether Docker containers on this machine can join cluster networks.</summary>
+    /// <value>The default is true.</value>
     public bool HasDockerPlugin { get; set; } = true;
 
-    /// <summary>The directory in which the Docker Engine looks for the sockets of its plugins.</summary>
-    /// <value>Default: <c>/run/docker/plugins</c>.</value>
+    /// <summary>The directory where Docker Engine looks for plugin sockets.</summary>
+    /// <value>The default is <c>/run/docker/plugins</c>.</value>
     public string DockerPluginDirectory { get; set; } = "/run/docker/plugins";
 
     /// <summary>
-    /// The directory in which the Docker Engine looks for descriptions of its plugins. The engine uses the description of this node only while
-    /// the node does not run. Without it, an engine that starts before the node waits 15 s for each container in a network. If the node runs
-    /// in a container, mount this directory from the machine.
+    /// The directory where Docker Engine looks for plugin spec files. Docker uses this node's spec file only while the node is not running.
+    /// Without it, an engine that starts first waits 15 s for each container on a cluster network. If the node runs in a container, mount
+    /// this directory from the host.
     /// </summary>
-    /// <value>Default: <c>/etc/docker/plugins</c>.</value>
+    /// <value>The default is <c>/etc/docker/plugins</c>.</value>
     public string DockerPluginSpecDirectory { get; set; } = "/etc/docker/plugins";
 
-    /// <summary>Options for networks that span this node and Docker Engines that are workers of the same cluster.</summary>
-    /// <value>Default: disabled.</value>
+    /// <summary>Options for sharing networks with Docker Engine workers in the same cluster.</summary>
+    /// <value>Disabled by default.</value>
     public DockerGossipOptions DockerGossip { get; set; } = new();
 
     /// <summary>
-    /// How often the node checks whether the kernel still has the desired state, and repairs it. With the default value, damage is repaired
-    /// within 5 s.
+    /// How often the node checks the kernel configuration for drift and repairs it. With the default, drift is repaired within 5 seconds.
     /// </summary>
-    /// <value>Default: 4 s. Range: 100 ms to 1 day.</value>
+    /// <value>From 100 ms to 1 day. The default is 4 seconds.</value>
     public TimeSpan RepairInterval { get; set; } = TimeSpan.FromSeconds(4);
 
-    /// <summary>How long the start of a task waits until the node knows the networks of the task. Then the agent tries again.</summary>
-    /// <value>Default: 10 s. Must be greater than zero.</value>
+    /// <summary>How long a starting task waits for the node to receive its networks before the agent retries.</summary>
+    /// <value>Must be greater than zero. The default is 10 seconds.</value>
     public TimeSpan MaxNetworkWait { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long a task continues to run before it is stopped if other nodes do not confirm that they send no new connections to it.
+    /// The maximum time to delay stopping a task while other nodes confirm that they no longer route new connections to it.
     /// </summary>
-    /// <value>Default: 5 s. 0 stops tasks immediately.</value>
+    /// <value>The default is 5 seconds. Zero stops tasks immediately.</value>
     public TimeSpan MaxDrainWait { get; set; } = TimeSpan.FromSeconds(5);
 
     internal IPNetwork ParseUplinks() => IPNetwork.Parse(Uplinks);
@@ -80,7 +79,7 @@ public sealed class NodeNetworksOptions
     internal IReadOnlyList<IPEndPoint>? ParseDnsServers() => DnsServers?.Select(IPEndPoint.Parse).ToArray();
 
     /// <summary>Validates all options.</summary>
-    /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
+    /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     internal void Validate()
     {
         Require(StateDirectory.Length > 0, nameof(StateDirectory), "must be set");
@@ -115,11 +114,11 @@ public sealed class NodeNetworksOptions
         DockerGossip.Validate();
     }
 
-    /// <summary>Gets whether a name has the form of the names that follow from a directory.</summary>
+    /// <summary>Determines whether a name has the format of an auto-generated owner name.</summary>
     internal static bool IsCreatedOwner(string name) =>
         name.Length == 8 && name[0] == 'n' && name.AsSpan(1).IndexOfAnyExcept("0123456789abcdef") < 0;
 
-    // The same directory gives the same name, so a new start of the program finds the objects of the last one.
+    // The name is deterministic so that a restarted process can find its existing kernel objects.
     private static string CreateOwner(string directory) =>
         "n"
         + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.TrimEndingDirectorySeparator(Path.GetFullPath(directory)))))[

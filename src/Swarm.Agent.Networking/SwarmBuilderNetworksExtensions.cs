@@ -10,16 +10,16 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Connects the tasks of a node to networks.</summary>
+/// <summary>Extension methods for connecting a node's tasks to networks.</summary>
 public static class SwarmBuilderNetworksExtensions
 {
     /// <summary>
-    /// Lets the tasks of the node join networks of the cluster, and publishes ports of services on this machine. Needs Linux and root. If
-    /// something is missing, the node logs it once (event 900), and runs all other tasks as before.
-    /// The node also gets the executor for <c>swarmctl network doctor</c>.
+    /// Lets the node's tasks join cluster networks, and publishes service ports on this machine. Requires Linux and root. If a prerequisite
+    /// is missing, the node logs it once (event 900) and still runs tasks that do not need it. Also registers the executor for <c>swarmctl
+    /// network doctor</c>.
     /// </summary>
-    /// <param name="configure">Sets the options. The state directory is required, here or from the configuration.</param>
-    /// <remarks>Several calls configure the same networks, in the order of the calls.</remarks>
+    /// <param name="configure">Configures the options. The state directory must be set here or in configuration.</param>
+    /// <remarks>Repeated calls configure the same options, in call order.</remarks>
     public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -5,10 +5,10 @@ using Swarm.Rpc;
 
 namespace Swarm.Agent.Internal;
 
-/// <summary>Gets the texts of errors for logs and statuses.</summary>
+/// <summary>Formats exceptions for logs and status messages.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ErrorText
 {
-    /// <summary>Gets the message of an error. For a failed call, this is the reason without the details of gRPC.</summary>
+    /// <summary>Gets an exception's message, omitting the gRPC details of a failed RPC.</summary>
     public static string Of(Exception error) => error is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : error.Message;
 }

@@ -7,41 +7,38 @@ using Swarm.Core;
 namespace Swarm.Agent;
 
 /// <summary>
-/// Receives what the managers report about this node. The agent calls each method in its mailbox. Methods must return immediately, must not
-/// throw, and must not change their arguments. By default, they do nothing.
+/// Receives updates about this node from the managers. Methods are called in the agent's mailbox and must not block, throw or modify their
+/// arguments. The default implementations do nothing.
 /// </summary>
 public interface IAgentObserver
 {
-    /// <summary>The agent opened a session with a manager.</summary>
-    /// <param name="sessionId">The id of the session.</param>
-    /// <param name="manager">The address of the manager.</param>
+    /// <summary>Called when the agent opens a session with a manager.</summary>
+    /// <param name="sessionId">The session ID.</param>
+    /// <param name="manager">The manager's address.</param>
     void OnSessionOpened(string sessionId, string manager) { }
 
-    /// <summary>The session failed, or the agent could not open one. The agent tries again automatically.</summary>
-    /// <param name="error">The error. Its message has one line.</param>
+    /// <summary>Called when a session fails or cannot be opened. The agent retries automatically.</summary>
+    /// <param name="error">The error, with a single-line message.</param>
     void OnSessionLost(SwarmException error) { }
 
     /// <summary>
-    /// The manager sent a changed node object. It contains the role, the certificate status, the availability and the labels.
+    /// Called when the manager sends an updated node object, which includes the role, certificate status, availability and labels.
     /// </summary>
     void OnNodeChanged(Node node) { }
 
-    /// <summary>The manager sent a changed list of managers. The agent already uses the new list.</summary>
-    /// <param name="managers">The managers with their weights.</param>
+    /// <summary>Called after the agent has applied an updated manager list.</summary>
+    /// <param name="managers">The managers and their weights.</param>
     void OnManagersChanged(IReadOnlyList<WeightedPeer> managers) { }
 
-    /// <summary>
-    /// An executor described its part of the node, failed, or recovered. Called only if the problem differs from the previous one.
-    /// </summary>
-    /// <param name="executor">The runtime name of the executor.</param>
-    /// <param name="problem">The reason for the failure, in one line, for example that the engine does not respond. Empty if there was no
-    /// failure.</param>
+    /// <summary>Called when the outcome of asking an executor to describe the node differs from the previous outcome.</summary>
+    /// <param name="executor">The executor's runtime name.</param>
+    /// <param name="problem">A single-line failure reason, such as an unresponsive engine, or an empty string on success.</param>
     void OnExecutorDescribed(string executor, string problem) { }
 
-    /// <summary>The manager sent changed root certificates of the cluster.</summary>
+    /// <summary>Called when the manager sends updated cluster root certificates.</summary>
     /// <param name="rootCaPem">One or more certificates in PEM format.</param>
     void OnRootCaChanged(ByteString rootCaPem) { }
 
-    /// <summary>The manager sent changed keys for gossip and network encryption. The executors already have them.</summary>
+    /// <summary>Called after updated gossip and network encryption keys have been passed to the executors.</summary>
     void OnNetworkKeysChanged(IReadOnlyList<EncryptionKey> keys) { }
 }

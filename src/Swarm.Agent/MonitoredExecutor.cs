@@ -7,14 +7,14 @@ using Swarm.Runtime;
 namespace Swarm.Agent;
 
 /// <summary>
-/// An executor and its latest bug: an exception that its contract does not provide for. Ordinary task failures, such as a missing image, do
-/// not count. Runs only in the agent's mailbox.
+/// Wraps an executor and tracks its most recent unexpected exception. Ordinary task failures, such as a missing image, are ignored. Runs
+/// only in the agent's mailbox.
 /// </summary>
 internal sealed partial class MonitoredExecutor(IExecutor executor, TimeProvider time, ILogger logger)
 {
     private const int MaxProblemLength = 500;
 
-    // The failed call may never be made again, for example because its service was removed.
+    // Faults expire because the failed call may never be made again, for example if its service was removed.
     private static readonly TimeSpan FaultLifetime = TimeSpan.FromMinutes(5);
 
     private (string Call, string Problem, long At)? _fault;
@@ -26,10 +26,12 @@ internal sealed partial class MonitoredExecutor(IExecutor executor, TimeProvider
 
     public string Name { get; } = executor.RuntimeName;
 
-    /// <summary>Gets the latest bug in one line. Empty once the same call has succeeded, or the fault has expired.</summary>
+    /// <summary>
+    /// Gets a single-line description of the latest fault, or an empty string if it has expired or the same call has since succeeded.
+    /// </summary>
     public string Problem => _fault is { } fault && time.GetElapsedTime(fault.At) < FaultLifetime ? fault.Problem : "";
 
-    /// <summary>Asks the executor about a task. Its exception propagates only if the task names this runtime.</summary>
+    /// <summary>Determines whether the executor can run a task. Exceptions propagate only if the task specifies this runtime.</summary>
     public bool CanRun(ClusterTask task)
     {
         try

@@ -23,13 +23,13 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent;
 
 /// <summary>
-/// The worker part of a node. Keeps a session with a manager, runs the assigned tasks with its executors, and reports their states. It also
-/// sends the output of tasks to managers that request it. Tasks continue without managers. After a crash of the agent, tasks also continue
-/// if their executor supports it. Public methods are thread-safe.
+/// The worker component of a node. It maintains a session with a manager, runs assigned tasks, reports their states and streams their
+/// output on request. Tasks keep running when no manager is available, and survive an agent crash if their executor supports it. Public
+/// methods are thread-safe.
 /// </summary>
 /// <remarks>
-/// Can be started and stopped once. The caller owns the executors, the state store and the connector, and must dispose them after the
-/// agent. Sessions, assignments and task states follow the rules of SwarmKit's agent.
+/// An agent can be started and stopped only once. The caller owns the executors, state store and connector, and must dispose them after the
+/// agent. Sessions, assignments and task states follow SwarmKit's semantics.
 /// </remarks>
 public sealed class SwarmAgent : IAsyncDisposable
 {
@@ -55,7 +55,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private AssignmentFollower? _assignments;
     private Task? _started;
 
-    // Removes the work of all tasks that the node does not have. Null until a manager has sent the tasks of the node.
+    // The cleanup of orphaned tasks, or null until a manager has sent the node's assignments.
     private Task? _reconciled;
     private Task? _drained;
     private Task? _stopped;
@@ -63,16 +63,18 @@ public sealed class SwarmAgent : IAsyncDisposable
     private bool _shuttingDown;
 
     /// <summary>Creates an agent. Call <see cref="StartAsync"/> to start it.</summary>
-    /// <param name="options">The settings. The constructor validates them.</param>
+    /// <param name="options">The agent options, which the constructor validates.</param>
     /// <param name="executors">The executors. A task uses the first executor that can run it.</param>
-    /// <param name="store">Stores the tasks of the agent.</param>
+    /// <param name="store">The store that persists the agent's tasks.</param>
     /// <param name="connector">Connects to managers.</param>
-    /// <param name="managers">The managers to try first. The agent updates this list with the managers of the cluster. The agent uses the
-    /// picker only in its mailbox. Other code may use it at the same time only if the picker is thread-safe.</param>
-    /// <param name="mailboxes">Creates the mailbox of the agent and provides its clock.</param>
-    /// <param name="random">The source of random delays. Only the agent may use it from now on.</param>
-    /// <param name="observer">Receives what managers report about the node. Can be null.</param>
-    /// <param name="logger">The logger. Null disables logging.</param>
+    /// <param name="managers">
+    /// The initial managers, which the agent keeps in sync with the cluster. The agent accesses the picker only in its mailbox; other code
+    /// may share it only if it is thread-safe.
+    /// </param>
+    /// <param name="mailboxes">Provides the agent's mailboxes and clock.</param>
+    /// <param name="random">The random source for retry jitter. The agent requires exclusive use of it.</param>
+    /// <param name="observer">An optional observer for node updates from the managers.</param>
+    /// <param name="logger">The logger, or null to disable logging.</param>
     /// <exception cref="ArgumentException">An option is invalid, or two executors have the same name.</exception>
     public SwarmAgent(
         SwarmAgentOptions options,
@@ -127,13 +129,12 @@ public sealed class SwarmAgent : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads the state store and continues the stored tasks. Then the agent starts to connect to a manager. This method does not wait for a
-    /// manager, because tasks can run without one. It also does not wait long for an executor or a plugin that does not respond. Then only
-    /// the tasks that need it wait. The store can be lost or old. So the work of unknown tasks also continues, until a manager has sent the
-    /// tasks of the node.
+    /// Resumes the stored tasks and begins connecting to a manager in the background. If an executor or plugin is unresponsive, startup
+    /// proceeds after a timeout and only the tasks that need it wait. Because the store may be missing or stale, unknown tasks are left
+    /// running until a manager sends the node's assignments.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait for the state store.</param>
-    /// <returns>Completes when the stored tasks continue.</returns>
+    /// <returns>A task that completes when the stored tasks have resumed.</returns>
     /// <exception cref="SwarmException">The state store cannot be read. The agent is not started.</exception>
     /// <exception cref="InvalidOperationException">The agent was already started or stopped.</exception>
     public Task StartAsync(CancellationToken cancellationToken = default) =>
@@ -149,25 +150,24 @@ public sealed class SwarmAgent : IAsyncDisposable
         });
 
     /// <summary>
-    /// Stops the agent. With <paramref name="drain"/>, the agent first announces the shutdown to the manager, so that the manager can start
-    /// replacement tasks immediately. Then it stops all tasks within their grace periods, which takes at most
-    /// <see cref="SwarmAgentOptions.DrainTimeout"/>. It reports their states, and removes the tasks of deleted services. Without
-    /// <paramref name="drain"/>, tasks keep running if their executor supports it, and the next agent continues them. The agent announces
-    /// the restart, so that the manager waits longer before it replaces them. Tasks inside this process end with the process. A second
-    /// call waits for the first.
+    /// Stops the agent. If <paramref name="drain"/> is true, the agent notifies the manager so that replacements can start immediately,
+    /// then stops its tasks gracefully within <see cref="SwarmAgentOptions.DrainTimeout"/>, reports their states and removes those of
+    /// deleted services. If <paramref name="drain"/> is false, it announces a restart so that the manager delays replacement. Tasks keep
+    /// running for the next agent to resume if their executor supports it; in-process tasks stop when the process exits. Subsequent calls
+    /// wait for the first.
     /// </summary>
     /// <param name="drain">True to stop the tasks.</param>
-    /// <returns>Completes when the agent has stopped.</returns>
+    /// <returns>A task that completes when the agent has stopped.</returns>
     public Task StopAsync(bool drain) => _mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(drain));
 
-    /// <summary>Announces the shutdown and stops all tasks, like <see cref="StopAsync"/>. The session stays open until that call.</summary>
-    /// <returns>Completes when the tasks have stopped.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Announces the shutdown and stops all tasks, but keeps the session open until <see cref="StopAsync"/> is called.</summary>
+    /// <returns>A task that completes when the node has drained.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task DrainAsync() => _mailbox.RunAsync(() => _stopped ?? (_drained ??= DrainInMailboxAsync()));
 
-    /// <summary>Connects again and keeps the same session. Call this method after the node's certificate was renewed.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Reconnects while keeping the same session. Call this after renewing the node's certificate.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReopenSession() =>
         _mailbox.Post(() =>
@@ -179,11 +179,10 @@ public sealed class SwarmAgent : IAsyncDisposable
         });
 
     /// <summary>
-    /// Adds managers that the agent can try. Call this method if the known managers are lost and others were found. An agent without a
-    /// session connects immediately.
+    /// Adds newly discovered managers to try when the known ones are unreachable. An agent without a session connects immediately.
     /// </summary>
     /// <param name="addresses">The addresses in the form host:port.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void AddManagers(IReadOnlyList<string> addresses)
     {
@@ -200,11 +199,11 @@ public sealed class SwarmAgent : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reports that a manager can open a session now. An agent without a session ends its backoff, and tries this manager next.
+    /// Signals that a manager is ready to accept sessions. An agent without a session skips its backoff and tries this manager next.
     /// </summary>
     /// <param name="address">The address in the form host:port.</param>
     /// <exception cref="ArgumentException"><paramref name="address"/> is null or empty.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReportReadyManager(string address)
     {
@@ -212,16 +211,17 @@ public sealed class SwarmAgent : IAsyncDisposable
         _mailbox.Post(() => _session.ManagerReady(address));
     }
 
-    /// <summary>Gets the number of tasks on the node by state. The states are those that the agent has written to its store.</summary>
-    /// <value>A new copy for each call, without states that have no tasks.</value>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the number of tasks on the node, grouped by their last persisted state.</summary>
+    /// <value>A snapshot that omits states with no tasks.</value>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyDictionary<TaskState, int> TaskCounts => _tasks.Counts;
 
-    /// <summary>Gets the reason why the node cannot run new tasks, for example because its disk is full.</summary>
-    /// <value>One line, without the problems of executors. Empty if there is no problem.</value>
+    /// <summary>Gets the reason the node cannot run new tasks, such as a full disk.</summary>
+    /// <value>A single-line message, or an empty string if there is no problem. Executor problems are not included.</value>
     /// <remarks>
-    /// The first session starts after the timeout for the networks. So a node with networks that respond in time reports no problem.
+    /// The agent waits for the initial network cleanup before opening its first session, so managers see that cleanup as a problem only if
+    /// it times out.
     /// </remarks>
     public string Problem
     {
@@ -246,12 +246,12 @@ public sealed class SwarmAgent : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets all tasks of the node with their last observed status.</summary>
-    /// <returns>The tasks, ordered by id. Do not change them.</returns>
+    /// <summary>Gets the node's tasks with their last observed statuses.</summary>
+    /// <returns>The tasks, ordered by ID. Do not modify them.</returns>
     public Task<IReadOnlyList<StoredTask>> GetTasksAsync() => _mailbox.InvokeAsync(_tasks.Snapshot);
 
     /// <summary>Stops the agent without draining.</summary>
-    /// <returns>Completes when the agent has stopped.</returns>
+    /// <returns>A task that completes when the agent has stopped.</returns>
     public async ValueTask DisposeAsync() => await StopAsync(drain: false);
 
     private async Task StartInMailboxAsync(CancellationToken cancellationToken)
@@ -259,7 +259,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         IReadOnlyList<StoredTask> stored = await _store.LoadAsync(cancellationToken);
         await _executors.ConfigureOwnNodeAsync();
 
-        // The store can be lost or old. Only a manager knows which tasks the node has.
+        // The store may be missing or stale, so keep all attachments until a manager sends the assignments.
         await _networks.ReconcileAsync(null, _stopping.Token);
         IReadOnlyList<VolumeAssignment> volumes = await _volumes.LoadAsync();
         if (_stopped is not null)
@@ -312,8 +312,8 @@ public sealed class SwarmAgent : IAsyncDisposable
         await detached;
     }
 
-    // An application may exit right after it has removed a run. If that removal is still on its way, the container would stay behind.
-    // Returns false if the node has no such tasks.
+    // Refreshes the assignments so that a run removed just before the application exits does not leak its container. Returns false if no
+    // task can outlive the node.
     private async Task<bool> CatchUpAsync()
     {
         if (_assignments is null || !_tasks.Snapshot().Any(static stored => TaskSettings.OutlivesNode(stored.Task)))
@@ -336,7 +336,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             TaskRunnerLog.BlobsFailed(_logger, e.Message);
         }
 
-        // When an executor removes an old container, the engine of the container calls the networks.
+        // Reconcile the networks first, because the container engine calls into them when an old container is removed.
         await _networks.ReconcileAsync(knownTaskIds, _stopping.Token);
         if (!_stopping.IsCancellationRequested)
         {
@@ -344,14 +344,13 @@ public sealed class SwarmAgent : IAsyncDisposable
         }
     }
 
-    // Prepares the node for a message with assignments.
     private async Task PrepareAsync(AssignmentsMessage message)
     {
         await _executors.WhenConfiguredAsync();
         await _networks.WhenConfiguredAsync();
         if (message.Type == AssignmentsMessage.Types.Type.Complete && !_stopping.IsCancellationRequested)
         {
-            // The agent itself ends the tasks that it knows and the managers do not.
+            // Keep known tasks that are no longer assigned, because the agent stops those itself.
             _reconciled ??= ReconcileAsync([
                 .. _tasks.Snapshot().Select(static task => task.Task.Id).Union(AssignmentsMachine.GetTaskIds(message)),
             ]);
@@ -402,7 +401,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
     private AgentNetworks CreateNetworks(SwarmAgentOptions options, IMailboxFactory mailboxes, out Mailbox networksMailbox)
     {
-        // The content of the networks must not wait for executors that block.
+        // Network updates must not be held up by a blocked executor.
         networksMailbox = options.Networks is null ? _mailbox : mailboxes.Create($"networks-{options.NodeId}");
         return new AgentNetworks(options, _mailbox, networksMailbox, _logger) { OnReconciled = () => _tasks.ContinueWaiting() };
     }
@@ -424,7 +423,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         out LoadMeter load
     )
     {
-        // Copying large images must not delay the heartbeats.
+        // Copying large images must not delay heartbeats.
         Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
         var usage = new UsageReporter(options, () => _tasks.Running, _mailbox, _logger);
         var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
@@ -447,8 +446,8 @@ public sealed class SwarmAgent : IAsyncDisposable
         _tasks.Removed += _reporter.Remove;
         _tasks.Removed += _logs.TaskRemoved;
 
-        // Reports a full disk immediately. The next regular description reports the end of the problem. So the node does not open many
-        // sessions if writes succeed and fail by turns.
+        // Report a full disk immediately, but leave recovery to the next periodic description so that intermittent write failures do not
+        // keep reopening the session.
         _writer.Failed += _session.Reopen;
         options.Networks?.WatchDescription(ReopenSession);
     }
@@ -478,7 +477,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             agent._streams.SessionOpened(manager);
             if (agent._shuttingDown)
             {
-                // A new session cancels the announcement of the previous session.
+                // Opening a session clears the earlier shutdown announcement, so send it again.
                 _ = agent._session.AnnounceShutdownAsync(agent._drainTimeout);
             }
         }
@@ -528,7 +527,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         public Task<bool> FollowSubscriptionsAsync(SessionConnection connection) => agent._logs.FollowAsync(connection);
 
-        // A session that ends for another reason can be opened again.
+        // Treat unexpected status codes as transient, since the session can be reopened.
         private static SwarmErrorCode CodeOf(StatusCode status) =>
             status switch
             {

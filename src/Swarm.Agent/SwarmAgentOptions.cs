@@ -6,174 +6,181 @@ using Swarm.Rpc;
 
 namespace Swarm.Agent;
 
-/// <summary>Options for <see cref="SwarmAgent"/>. The agent validates them when it is created. Do not change them after that.</summary>
+/// <summary>
+/// Options for <see cref="SwarmAgent"/>. They are validated when the agent is created and must not be modified afterward.
+/// </summary>
 public sealed class SwarmAgentOptions
 {
-    /// <summary>The reason of the error that the agent reports while it knows no manager.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The error reason reported when no manager address is known.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NoManagerReason = "no-manager-known";
 
-    /// <summary>The id of this node. It must match the certificate of the node.</summary>
-    /// <value>No default. Required.</value>
+    /// <summary>Gets or sets the node ID, which must match the node's certificate.</summary>
+    /// <value>This option is required.</value>
     public string NodeId { get; set; } = "";
 
-    /// <summary>The name of this machine. Lists of nodes show it.</summary>
-    /// <value>Default: empty. The agent then uses the name that an executor reports.</value>
+    /// <summary>Gets or sets the host name shown in node listings.</summary>
+    /// <value>The default is empty, which uses the name reported by an executor.</value>
     public string Hostname { get; set; } = "";
 
-    /// <summary>Engine labels, for constraints such as <c>engine.labels.KEY</c>. They override labels that executors report.</summary>
-    /// <value>Default: none.</value>
+    /// <summary>
+    /// Gets the engine labels for constraints such as <c>engine.labels.KEY</c>. They override labels reported by executors.
+    /// </summary>
+    /// <value>The default is empty.</value>
     public IDictionary<string, string> EngineLabels { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>
-    /// Generic resources of this machine, for example its GPUs. They replace resources of the same kind that executors report.
+    /// Gets or sets the machine's generic resources, such as GPUs. They replace executor-reported resources of the same kind.
     /// </summary>
-    /// <value>Default: none.</value>
+    /// <value>The default is empty.</value>
     public IReadOnlyList<GenericResource> GenericResources { get; set; } = [];
 
     /// <summary>
-    /// Returns the trust root and the issuer of the node's current certificate. The agent calls this function in its mailbox each time it
-    /// describes the node. The manager uses the result to follow a rotation of the root certificate.
+    /// Gets or sets a function that returns the trust root and issuer of the node's certificate, which managers use to track root rotation.
+    /// It is called in the agent's mailbox for each node description.
     /// </summary>
-    /// <value>Default: null. The description then contains no TLS information.</value>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <value>The default is null, which omits TLS information from the description.</value>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<NodeTLSInfo?>? TlsInfo { get; set; }
 
-    /// <summary>Connects tasks to the networks of the cluster. The caller owns it, and disposes it after the agent.</summary>
-    /// <value>Default: null. Then the node rejects tasks that need networks of the cluster.</value>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets or sets the component that connects tasks to cluster networks. The caller must dispose it after the agent.</summary>
+    /// <value>The default is null, in which case tasks that need cluster networks are rejected.</value>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public INodeNetworks? Networks { get; set; }
 
-    /// <summary>Gets the parts of the application that send clients to tasks, such as a gateway. Called once, when the first service scales.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets or sets a function that returns the components routing traffic to tasks, such as a gateway. It is called once, when a service
+    /// first uses autoscaling.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<IEnumerable<Swarm.Core.Internal.ITrafficSource>> TrafficSources { get; set; } = static () => [];
 
-    /// <summary>The metrics of the application on which services can scale. Their names must differ.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets or sets the application metrics available for autoscaling. Names must be unique.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; set; } = [];
 
-    /// <summary>True to report the CPU and memory use of the complete machine, in addition to the tasks. Works only on Linux.</summary>
-    /// <value>Default: false. <c>swarmd</c> switches it on.</value>
+    /// <summary>Gets or sets whether to report machine-wide CPU and memory usage alongside task usage. Supported only on Linux.</summary>
+    /// <value>The default is false. <c>swarmd</c> enables it.</value>
     public bool MeasuresMachine { get; set; }
 
-    /// <summary>The storage plugins of this machine. The caller owns them, and disposes them after the agent.</summary>
-    /// <value>Default: null. Then the node gets no tasks with cluster volumes.</value>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets or sets the machine's storage plugins. The caller must dispose them after the agent.</summary>
+    /// <value>The default is null, in which case the node receives no tasks that use cluster volumes.</value>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IVolumePlugins? VolumePlugins { get; set; }
 
     /// <summary>
-    /// The directory in which cluster volumes become available. The users of all tasks must be able to enter it. Two nodes on one machine
-    /// need different directories.
+    /// Gets or sets the directory under which cluster volumes are mounted. Every task's user must be able to traverse it, and nodes on the
+    /// same machine must not share it.
     /// </summary>
     /// <value>
-    /// Default: empty. <c>AddSwarmNode</c> then uses the folder <c>volumes</c> of the state directory. Must be an absolute path if there are
-    /// <see cref="VolumePlugins"/>.
+    /// The default is empty, in which case <c>AddSwarmNode</c> uses <c>volumes</c> under the state directory. The path must be absolute if
+    /// <see cref="VolumePlugins"/> is set.
     /// </value>
     public string VolumeDirectory { get; set; } = "";
 
-    /// <summary>The timeout for a call to a storage plugin. The agent repeats the call.</summary>
+    /// <summary>The timeout after which a storage plugin call is retried.</summary>
     internal static readonly TimeSpan VolumeCallTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The maximum time that a task waits for its cluster volumes. After this time, the task fails. The time starts with the session, because
-    /// only managers know whether the volumes will be available.
+    /// Gets or sets how long a task waits for its cluster volumes before failing. The timer starts once a session is open, because only
+    /// managers know whether the volumes will become available.
     /// </summary>
-    /// <value>Default: 5 min, as in SwarmKit.</value>
+    /// <value>The default is 5 minutes, as in SwarmKit.</value>
     public TimeSpan VolumeTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The server name that a manager's certificate must contain.</summary>
     internal const string ManagerServerName = "swarm-manager";
 
-    /// <summary>The maximum random delay after the first failed session.</summary>
-    /// <value>Default: 100 ms.</value>
+    /// <summary>Gets or sets the maximum random retry delay after the first session failure.</summary>
+    /// <value>The default is 100 milliseconds.</value>
     public TimeSpan InitialBackoff { get; set; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The maximum random delay after repeated failures. The limit of the delay grows with each failure up to this value. It also
-    /// stays within two heartbeat periods divided by the number of managers, unless that is less than <see cref="InitialBackoff"/>.
+    /// Gets or sets the maximum random retry delay after repeated session failures. The backoff is also capped at two heartbeat periods
+    /// divided by the number of managers, or at <see cref="InitialBackoff"/> if that is greater.
     /// </summary>
-    /// <value>Default: 8 s. At least <see cref="InitialBackoff"/>.</value>
+    /// <value>The default is 8 seconds. The minimum is <see cref="InitialBackoff"/>.</value>
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(8);
 
     /// <summary>
-    /// The timeout for a call to a manager, and for the first message of a session. A heartbeat has at least three quarters of its period.
+    /// Gets or sets the timeout for manager calls and a session's first message. Heartbeats are allowed at least three quarters of the
+    /// heartbeat period.
     /// </summary>
-    /// <value>Default: 5 s.</value>
+    /// <value>The default is 5 seconds.</value>
     public TimeSpan RpcTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>
-    /// The interval at which the agent checks the description of the node. If the description changed, the agent opens the session again.
-    /// </summary>
-    /// <value>Default: 20 s.</value>
+    /// <summary>Gets or sets how often the agent checks the node description. It reopens the session stream to send any changes.</summary>
+    /// <value>The default is 20 seconds.</value>
     public TimeSpan DescriptionInterval { get; set; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>The delay before a retry after a temporary error of a task, a status report or the state store.</summary>
-    /// <value>Default: 1 s.</value>
+    /// <summary>Gets or sets the retry delay for transient task, status reporting and state store errors.</summary>
+    /// <value>The default is 1 second.</value>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The maximum number of threads that executors can block at the same time, for example while they start processes. All calls for one
-    /// task use the same thread. Calls that wait asynchronously use no thread.
+    /// Gets or sets the maximum number of threads that executors can block concurrently, for example while starting processes. All calls
+    /// for a task count as one thread, and asynchronous waits do not occupy one.
     /// </summary>
-    /// <value>Default: 8. Range: 1 … 256.</value>
+    /// <value>From 1 to 256. The default is 8.</value>
     public int MaxExecutorThreads { get; set; } = 8;
 
     /// <summary>The maximum number of task statuses in one report.</summary>
     internal const int MaxStatusesPerReport = 1000;
 
     /// <summary>
-    /// The maximum number of log subscriptions at the same time. For each further subscription, the agent reports that it has no lines.
+    /// Gets or sets the maximum number of concurrent log subscriptions. Additional subscriptions receive a notice instead of task output.
     /// </summary>
-    /// <value>Default: 256. At least 1.</value>
+    /// <value>The default is 256. The minimum is 1.</value>
     public int MaxLogSubscriptions { get; set; } = 256;
 
-    /// <summary>The maximum number of buffered log lines for one subscription. Readers wait while the buffer is full.</summary>
-    /// <value>Default: 1024. At least 1.</value>
+    /// <summary>Gets or sets the maximum number of buffered log lines per subscription. Reading pauses while the buffer is full.</summary>
+    /// <value>The default is 1024. The minimum is 1.</value>
     public int MaxBufferedLogLines { get; set; } = 1024;
 
-    /// <summary>
-    /// The maximum number of bytes of log data in one message to the manager. The agent splits longer lines into several messages.
-    /// </summary>
-    /// <value>Default: 64 KiB. Range: 1 KiB … 1 MiB.</value>
+    /// <summary>Gets or sets the maximum bytes of log data per message to the manager. Longer lines are split across messages.</summary>
+    /// <value>From 1 KiB to 1 MiB. The default is 64 KiB.</value>
     public int MaxLogBytesPerMessage { get; set; } = 64 * 1024;
 
     /// <summary>
-    /// The maximum number of concurrent exec sessions on this node. Zero disables exec, and also denies commands, file transfers and
-    /// connections to service tasks. Runs and sandboxes keep those three.
+    /// Gets or sets the maximum number of concurrent exec sessions on this node. Zero disables exec. It also disables commands, file
+    /// transfers and connections for service tasks, but not for runs or sandboxes.
     /// </summary>
-    /// <value>Default: 64. Range: 0 … 10 000.</value>
+    /// <value>From 0 to 10,000. The default is 64.</value>
     public int MaxExecs { get; set; } = 64;
 
     /// <summary>
-    /// The maximum time to drain the node during a stop. After this time, the agent terminates the remaining tasks. If an executor does not
-    /// respond for 10 s, the agent stops without the end of its tasks.
+    /// Gets or sets how long a drain may take before the remaining tasks are terminated. If an executor is unresponsive for 10 seconds, the
+    /// agent stops without waiting for its tasks.
     /// </summary>
-    /// <value>Default: 1 min.</value>
+    /// <value>The default is 1 minute.</value>
     public TimeSpan DrainTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Gets whether a drain spares the tasks that nothing would replace. Called in the agent's mailbox. Default: false.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets or sets a function that determines whether a drain spares tasks that would not be replaced. It is called in the agent's
+    /// mailbox. The default returns false.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<bool> KeepsIrreplaceableTasks { get; set; } = static () => false;
 
     /// <summary>
-    /// Gets whether the node may never return, so that a drain must also remove runs and sandboxes. Called in the agent's
-    /// mailbox. Default: false.
+    /// Gets or sets a function that returns true if the node may never restart, in which case a drain also removes runs and sandboxes. It
+    /// is called in the agent's mailbox. The default returns false.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<bool> IsFinalShutdown { get; set; } = static () => false;
 
     /// <summary>
-    /// Gets or sets a function that returns true if heartbeats can stop until it invokes the given callback. Default: always false.
+    /// Gets or sets a function that returns true to pause heartbeats until it invokes the given callback. The default returns false.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<Action, bool> TrySleep { get; set; } = static _ => false;
 

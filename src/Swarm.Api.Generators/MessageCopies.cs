@@ -8,14 +8,14 @@ using Microsoft.CodeAnalysis;
 
 namespace Swarm.Api.Generators;
 
-/// <summary>Generates the partial class of one message.</summary>
+/// <summary>Generates a partial class with copy methods for a Protobuf message.</summary>
 internal static class MessageCopies
 {
     private const string NumberSuffix = "FieldNumber";
 
-    /// <summary>Generates the copy methods of one message.</summary>
+    /// <summary>Generates the copy methods for a message.</summary>
     /// <param name="type">The class that protoc generated.</param>
-    /// <returns>The text of a C# file.</returns>
+    /// <returns>The generated C# source.</returns>
     public static string Write(INamedTypeSymbol type)
     {
         var text = new StringBuilder();
@@ -141,7 +141,7 @@ internal static class MessageCopies
     }
 
     /// <summary>
-    /// Generates the constructor that replaces a collection. Only a constructor can set the readonly fields of collections.
+    /// Generates a copy constructor that replaces one collection, which is needed because collection fields are readonly.
     /// </summary>
     private static void WriteConstructor(
         StringBuilder text,

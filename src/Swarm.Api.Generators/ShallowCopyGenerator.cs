@@ -15,7 +15,7 @@ public sealed class ShallowCopyGenerator : IIncrementalGenerator
     /// <inheritdoc/>
     public void Initialize(IncrementalGeneratorInitializationContext context)
     {
-        // The transform returns plain text, so that unchanged messages are not generated again.
+        // Return strings so that the incremental cache can skip unchanged messages.
         IncrementalValuesProvider<(string Hint, string Text)> files = context.SyntaxProvider.CreateSyntaxProvider(
             static (node, _) => IsMessage(node),
             static (found, cancel) =>
@@ -30,8 +30,8 @@ public sealed class ShallowCopyGenerator : IIncrementalGenerator
     }
 
     /// <summary>
-    /// Finds the declaration that protoc generated. Only this declaration has the base type <c>IMessage&lt;T&gt;</c>. Other partial
-    /// declarations of the same class do not have it, so each message is found once.
+    /// Matches the protoc-generated declaration. It is the only partial declaration that lists <c>IMessage&lt;T&gt;</c> as a base type, so
+    /// each message matches once.
     /// </summary>
     private static bool IsMessage(SyntaxNode node) =>
         node is ClassDeclarationSyntax { BaseList: { } bases } declaration

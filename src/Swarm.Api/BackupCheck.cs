@@ -4,26 +4,26 @@ using Google.Protobuf;
 
 namespace Swarm.Api.Ext;
 
-/// <summary>Checks the parts of a backup while it is written, read or restored. Not thread-safe.</summary>
+/// <summary>Validates a backup part by part as it is written, read or restored. This class is not thread-safe.</summary>
 public sealed class BackupCheck : IDisposable
 {
-    /// <summary>The version of the content that this program writes and reads.</summary>
+    /// <summary>The backup content version that this library reads and writes.</summary>
     public const uint ContentVersion = 2;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
-    /// <summary>Gets the header, with the origin of the backup. Null before the first part.</summary>
+    /// <summary>Gets the header that identifies the backup's origin, or null before the first part is checked.</summary>
     public BackupHead? Head { get; private set; }
 
-    /// <summary>Gets the end. Null before the last part.</summary>
+    /// <summary>Gets the backup trailer, or null before the last part is checked.</summary>
     public BackupEnd? End { get; private set; }
 
-    /// <summary>Gets the number of objects so far.</summary>
+    /// <summary>Gets the number of objects checked so far.</summary>
     public ulong Objects { get; private set; }
 
     /// <summary>Checks the next part.</summary>
-    /// <param name="slice">The objects in the part. Null if the part has no objects.</param>
-    /// <returns>The error, as the second half of a sentence. Null if the part is valid.</returns>
+    /// <param name="slice">The objects in the part, or null if it has none.</param>
+    /// <returns>A clause describing the error, such as "it has a second header", or null if the part is valid.</returns>
     public string? Check(BackupPart part, out StoreSnapshot? slice)
     {
         ArgumentNullException.ThrowIfNull(part);
@@ -67,14 +67,14 @@ public sealed class BackupCheck : IDisposable
         }
     }
 
-    /// <summary>Gets the digest of the header and all objects so far.</summary>
-    /// <returns>32 bytes.</returns>
+    /// <summary>Gets the digest of the header and the objects checked so far.</summary>
+    /// <returns>The 32-byte SHA-256 digest.</returns>
     public byte[] Digest() => _hash.GetCurrentHash();
 
     /// <inheritdoc/>
     public void Dispose() => _hash.Dispose();
 
-    /// <summary>Gets the number of objects in a part of a backup.</summary>
+    /// <summary>Counts the objects in a backup part.</summary>
     /// <param name="slice">The objects.</param>
     /// <returns>The number of objects.</returns>
     public static int Count(StoreSnapshot slice)

@@ -5,27 +5,28 @@ using Swarm.Api.Objects;
 namespace Swarm.Api;
 
 /// <summary>
-/// An object in the replicated state of a cluster. All threads can read a stored object, so never modify it. To change an object, create a
-/// copy with the <c>With…</c> methods.
+/// An object in the cluster's replicated state. Stored objects are shared across threads and must never be modified. Use the <c>With…</c>
+/// methods to create a modified copy.
 /// </summary>
 public interface IStoreObject : IMessage
 {
-    /// <summary>Gets the id: 25 characters that never change.</summary>
+    /// <summary>Gets the immutable 25-character ID.</summary>
     string Id { get; }
 
-    /// <summary>Gets the version and the times of the last write. Null if the object was never in a store.</summary>
+    /// <summary>Gets the version and timestamps as of the last write, or null if the object has never been stored.</summary>
     Meta? Meta { get; }
 
-    /// <summary>Gets the kind of the object, which is also its table.</summary>
+    /// <summary>Gets the object's kind, which determines its table.</summary>
     ObjectKind Kind { get; }
 
     /// <summary>
-    /// Gets the name. It is unique in the table of most kinds, without regard to case. Empty for objects without a name, such as tasks.
+    /// Gets the name, or an empty string for unnamed objects such as tasks. For most kinds, names are case-insensitive and unique within
+    /// the table.
     /// </summary>
     string Name { get; }
 
-    /// <summary>Creates a shallow copy with another version and other times.</summary>
-    /// <param name="meta">The new version and times.</param>
-    /// <returns>The copy. This object does not change.</returns>
+    /// <summary>Creates a shallow copy with the specified metadata.</summary>
+    /// <param name="meta">The new version and timestamps.</param>
+    /// <returns>The copy. The original is not modified.</returns>
     IStoreObject WithMeta(Meta? meta);
 }

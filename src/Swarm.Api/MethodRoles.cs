@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Api;
 
-/// <summary>Defines which callers may call each gRPC method, by the role in their certificate.</summary>
+/// <summary>Defines which certificate roles may call each gRPC method.</summary>
 /// <remarks>
-/// SwarmKit defines this with options in the proto files. Here it is a table for the authorisation. A test checks that it contains all
-/// of the orchestrator's methods. Manager features, such as jobs, declare their own roles.
+/// This authorization table takes the place of SwarmKit's proto options. A test verifies that it covers every orchestrator method. Manager
+/// features, such as jobs, declare their own roles.
 /// </remarks>
 public static class MethodRoles
 {
@@ -16,12 +16,12 @@ public static class MethodRoles
 
     private static readonly Dictionary<string, AllowedCallers> Table = Build();
 
-    /// <summary>Gets the allowed callers of all methods, by full name. Example: "/docker.swarmkit.v1.Control/ListNodes".</summary>
+    /// <summary>Gets the allowed callers for every method, keyed by full name, such as "/docker.swarmkit.v1.Control/ListNodes".</summary>
     public static IReadOnlyDictionary<string, AllowedCallers> All { get; } = Table.AsReadOnly();
 
     /// <summary>Gets the allowed callers of a method.</summary>
-    /// <param name="fullMethod">The full name, as in gRPC: "/package.Service/Method".</param>
-    /// <returns>The callers. <see cref="AllowedCallers.None"/> for an unknown method, so that the call is rejected.</returns>
+    /// <param name="fullMethod">The full gRPC method name, in the form "/package.Service/Method".</param>
+    /// <returns>The allowed callers, or <see cref="AllowedCallers.None"/> for an unknown method so that the call is rejected.</returns>
     public static AllowedCallers Of(string fullMethod) => Table.GetValueOrDefault(fullMethod, AllowedCallers.None);
 
     private static Dictionary<string, AllowedCallers> Build()

@@ -4,33 +4,33 @@ namespace Swarm.Api;
 /// <summary>The kinds of objects in the replicated state of a cluster. Each kind has its own table.</summary>
 public enum ObjectKind
 {
-    /// <summary>A machine of the cluster.</summary>
+    /// <summary>A machine in the cluster.</summary>
     Node,
 
-    /// <summary>The desired state of an application: what must run, how many times, and how.</summary>
+    /// <summary>An application's desired state: what to run, how to run it and how many replicas.</summary>
     Service,
 
-    /// <summary>One unit of work. It is assigned to one node and never moves.</summary>
+    /// <summary>A unit of work that is assigned to one node and never moves.</summary>
     Task,
 
     /// <summary>A network for tasks.</summary>
     Network,
 
-    /// <summary>The cluster itself, with its settings, root certificates and keys. There is only one.</summary>
+    /// <summary>The singleton object that holds the cluster's settings, root certificates and keys.</summary>
     Cluster,
 
     /// <summary>Confidential data for tasks.</summary>
     Secret,
 
-    /// <summary>Data for tasks that is not confidential.</summary>
+    /// <summary>Non-confidential data for tasks.</summary>
     Config,
 
-    /// <summary>An object of a kind that an extension defines.</summary>
+    /// <summary>An object whose kind is defined by an extension.</summary>
     Resource,
 
-    /// <summary>The definition of a kind of resources.</summary>
+    /// <summary>The definition of a resource kind.</summary>
     Extension,
 
-    /// <summary>A cluster volume of a CSI plugin.</summary>
+    /// <summary>A cluster volume provided by a CSI plugin.</summary>
     Volume,
 }

@@ -8,27 +8,27 @@ using Google.Protobuf.WellKnownTypes;
 namespace Swarm.Api.Internal;
 
 /// <summary>
-/// Does the same as <see cref="Any.Pack(IMessage)"/> and <see cref="Any.TryUnpack{T}"/>, but needs no descriptors for our own messages. The
-/// first use of a descriptor creates those of all imported files with reflection, which would delay the start of each node. Thread-safe.
+/// Equivalents of <see cref="Any.Pack(IMessage)"/> and <see cref="Any.TryUnpack{T}"/> that avoid descriptors for Swarm extension messages.
+/// First use of a descriptor builds those of all imported files through reflection, which slows node startup. This class is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Payloads
 {
     private static readonly ConcurrentDictionary<System.Type, string> TypeUrls = new();
 
-    /// <summary>Encodes a message with the name of its type.</summary>
+    /// <summary>Encodes a message along with its type name.</summary>
     public static Any Pack(IMessage message) => new() { TypeUrl = GetTypeUrl(message), Value = message.ToByteString() };
 
     /// <summary>Decodes a message.</summary>
-    /// <returns>False if the payload has another type.</returns>
-    /// <exception cref="InvalidProtocolBufferException">The payload is damaged.</exception>
+    /// <returns>False if the payload is of a different type.</returns>
+    /// <exception cref="InvalidProtocolBufferException">The payload is corrupt.</exception>
     public static bool TryRead<T>(this Any payload, [NotNullWhen(true)] out T? message)
         where T : IMessage, new()
     {
         message = new T();
         string own = GetTypeUrl(message);
 
-        // Other programs can use another prefix.
+        // Other implementations may use a different type URL prefix.
         if (!payload.TypeUrl.AsSpan().EndsWith(own.AsSpan(own.LastIndexOf('/'))))
         {
             message = default;

@@ -6,10 +6,10 @@ namespace Swarm.Api;
 
 /// <summary>Prevents a race in Google.Protobuf that can make messages unusable for the whole process.</summary>
 /// <remarks>
-/// Google.Protobuf 3.36 stores the extensions of all files in one dictionary without a lock. If two threads create descriptors at the same
-/// time, the dictionary can break. Then the messages of one file always throw <see cref="TypeInitializationException"/>
-/// (https://github.com/protocolbuffers/protobuf/issues/29696). This class disables the dictionary for the whole process. The messages of
-/// this package load equally fast without it. Only programs with their own messages in very many dependent files start more slowly.
+/// Google.Protobuf 3.36 caches extensions in an unsynchronized dictionary. Creating descriptors concurrently can corrupt it, leaving a
+/// file's messages permanently throwing <see cref="TypeInitializationException"/>
+/// (https://github.com/protocolbuffers/protobuf/issues/29696). This class disables the cache process-wide. That does not slow down this
+/// package's messages, and affects startup only in applications with very many interdependent proto files.
 /// </remarks>
 internal static class ProtobufCaches
 {

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Api.Objects;
 
-// The store uses the ten kinds of stored objects through one interface. The members are explicit, because some messages have fields with
-// the same names.
+// IStoreObject is implemented explicitly because some messages have fields with the same names as its members.
 
 public sealed partial class Node : IStoreObject
 {

@@ -11,19 +11,19 @@ using Swarm.Core;
 
 namespace Aspire.Hosting;
 
-/// <summary>Runs a cluster during the development of an Aspire application.</summary>
+/// <summary>Extension methods for running a local development cluster in an Aspire application.</summary>
 public static class SwarmClusterExtensions
 {
     private static readonly TimeSpan _callTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// Adds a cluster with one manager and several workers. They run on this machine, and the dashboard shows them. Each start creates a new
-    /// cluster. In a deployment, this has no effect.
+    /// Adds a local cluster with one manager and several workers, all shown in the dashboard. Each run creates a new cluster. Has no effect
+    /// when deploying.
     /// </summary>
     /// <param name="name">The name of the manager.</param>
-    /// <param name="configure">Changes the options. Default: all default values.</param>
-    /// <returns>The manager. Use <c>WithReference</c> to give its control socket to a project.</returns>
+    /// <param name="configure">An optional callback to configure the cluster.</param>
+    /// <returns>The manager's resource builder. Use <c>WithReference</c> to pass its control socket to a project.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number of workers is negative.</exception>
     public static IResourceBuilder<SwarmClusterResource> AddSwarmCluster(
         this IDistributedApplicationBuilder builder,
@@ -68,16 +68,17 @@ public static class SwarmClusterExtensions
     }
 
     /// <summary>
-    /// Starts a project that calls <c>AddSwarmNode(configuration.GetSection("Swarm"))</c> several times on this machine, as the hosts of one
-    /// cluster. Each start of the application creates a new cluster. A host that you start again in the dashboard keeps its state.
+    /// Runs several local instances of a project as one cluster. The project must call
+    /// <c>AddSwarmNode(configuration.GetSection("Swarm"))</c>. Each run creates a new cluster, but a host restarted from the dashboard
+    /// keeps its state.
     /// </summary>
     /// <typeparam name="TProject">The project.</typeparam>
-    /// <param name="name">The hosts are named NAME-1, NAME-2 and so on.</param>
-    /// <param name="count">The number of hosts. At least 2.</param>
-    /// <param name="configure">Changes each host, for example with <c>WithReference</c>.</param>
-    /// <returns>The hosts. Each has an endpoint <c>http</c> on a free port. The launch profiles of the project have no effect.</returns>
+    /// <param name="name">The name prefix. Hosts are named NAME-1, NAME-2 and so on.</param>
+    /// <param name="count">The number of hosts, which must be at least 2.</param>
+    /// <param name="configure">Configures each host, for example with <c>WithReference</c>.</param>
+    /// <returns>The hosts, each with an <c>http</c> endpoint on a free port. The project's launch profiles are ignored.</returns>
     /// <exception cref="ArgumentOutOfRangeException">There are fewer than two hosts.</exception>
-    /// <exception cref="InvalidOperationException">The application is published or deployed.</exception>
+    /// <exception cref="InvalidOperationException">The application is being published or deployed.</exception>
     public static IReadOnlyList<IResourceBuilder<ProjectResource>> AddSwarmPeers<TProject>(
         this IDistributedApplicationBuilder builder,
         [ResourceName] string name,
@@ -136,11 +137,11 @@ public static class SwarmClusterExtensions
 
     private static string GetSocket(string directory) => Path.Combine(directory, "control.sock");
 
-    // Aspire deletes the directory when the application ends.
+    // Aspire deletes the directory when the application exits.
     private static string CreateDirectory(IDistributedApplicationBuilder builder) =>
         builder.FileSystemService.TempDirectory.CreateTempSubdirectory("swarm-").Path;
 
-    // All listeners are open at the same time, so the addresses differ.
+    // Keep all listeners open together so that each gets a different port.
     private static string[] FindFreeAddresses(int count)
     {
         TcpListener[] listeners = [.. Enumerable.Range(0, count).Select(static _ => new TcpListener(IPAddress.Loopback, 0))];

@@ -4,8 +4,8 @@ using Aspire.Hosting.ApplicationModel;
 namespace Swarm.Aspire;
 
 /// <summary>
-/// The manager of a cluster that runs during development. Its connection string is the path of its control socket, for
-/// <c>new SwarmClient(path)</c> and <c>swarmctl --socket</c>.
+/// The manager of a local development cluster. Its connection string is the control socket path, for use with <c>new SwarmClient(path)</c>
+/// or <c>swarmctl --socket</c>.
 /// </summary>
 public sealed class SwarmClusterResource : ExecutableResource, IResourceWithConnectionString
 {

@@ -5,17 +5,19 @@ using Swarm.Aspire;
 
 namespace Aspire.Hosting;
 
-/// <summary>Deploys the resources of an Aspire application to a cluster.</summary>
+/// <summary>Extension methods for deploying an Aspire application to a cluster.</summary>
 public static class SwarmEnvironmentExtensions
 {
     /// <summary>
-    /// Adds a cluster as the target of <c>aspire deploy</c>. All projects and containers of the application become services of one stack.
-    /// <c>aspire publish</c> writes a Compose file instead, for <c>swarmctl stack deploy</c>. During development, this has no effect.
+    /// Adds a cluster as the target of <c>aspire deploy</c>, which deploys the application's projects and containers as one stack.
+    /// <c>aspire publish</c> instead writes a Compose file for <c>swarmctl stack deploy</c>. Has no effect during local development.
     /// </summary>
-    /// <param name="name">The name of the environment. It is also the name of the stack, unless the options contain another one.</param>
-    /// <param name="configure">Changes the options. Default: all default values.</param>
-    /// <returns>The environment. Use it with <c>WithComputeEnvironment</c> if the application has several environments.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The timeout is not greater than zero.</exception>
+    /// <param name="name">The environment name, which is also the default stack name.</param>
+    /// <param name="configure">An optional callback to configure the environment.</param>
+    /// <returns>
+    /// The environment's resource builder. Pass it to <c>WithComputeEnvironment</c> if the application has several environments.
+    /// </returns>
+    /// <exception cref="ArgumentOutOfRangeException">The timeout is zero or negative.</exception>
     /// <example><c>builder.AddSwarmEnvironment("shop", swarm => swarm.ClientFile = "alice.swarm");</c></example>
     public static IResourceBuilder<SwarmEnvironmentResource> AddSwarmEnvironment(
         this IDistributedApplicationBuilder builder,
@@ -30,13 +32,13 @@ public static class SwarmEnvironmentExtensions
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
         var environment = new SwarmEnvironmentResource(name, options);
 
-        // The dashboard shows only what runs on this machine.
+        // Leave the environment out in run mode, so that the dashboard shows only local resources.
         return builder.ExecutionContext.IsRunMode ? builder.CreateResourceBuilder(environment) : builder.AddResource(environment);
     }
 
-    /// <summary>Changes the service that a resource becomes in a cluster, for example its placement or its limits.</summary>
+    /// <summary>Customizes the service generated for a resource, for example to set its placement or limits.</summary>
     /// <typeparam name="T">The type of the resource.</typeparam>
-    /// <param name="configure">Receives the service with the keys and values of a Compose file.</param>
+    /// <param name="configure">A callback that modifies the Compose service definition.</param>
     /// <example><c>web.PublishAsSwarmService(service => service["mem_limit"] = "512m");</c></example>
     public static IResourceBuilder<T> PublishAsSwarmService<T>(this IResourceBuilder<T> builder, Action<JsonObject> configure)
         where T : IComputeResource
@@ -47,6 +49,6 @@ public static class SwarmEnvironmentExtensions
     }
 }
 
-/// <summary>Changes the service of a resource in the Compose file.</summary>
-/// <param name="Configure">Receives the service, in the format of Compose files.</param>
+/// <summary>Customizes a resource's Compose service.</summary>
+/// <param name="Configure">A callback that modifies the Compose service definition.</param>
 internal sealed record SwarmServiceAnnotation(Action<JsonObject> Configure) : IResourceAnnotation;

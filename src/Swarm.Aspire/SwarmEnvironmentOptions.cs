@@ -4,40 +4,44 @@ using Swarm.Core;
 
 namespace Swarm.Aspire;
 
-/// <summary>Options for the deployment of an application to a cluster.</summary>
+/// <summary>Options for deploying an application to a cluster.</summary>
 public sealed class SwarmEnvironmentOptions
 {
-    /// <summary>The control socket of a manager that was started without options.</summary>
+    /// <summary>A manager's default control socket path.</summary>
     internal const string DefaultSocket = "/var/run/swarmd.sock";
 
     private const string ClientVariable = "SWARM_CLIENT";
     private const string SocketVariable = "SWARM_SOCKET";
 
-    /// <summary>Gets or sets the name of the stack. The names of all its services start with it.</summary>
-    /// <value>Default: null, which means the name of the environment.</value>
+    /// <summary>Gets or sets the stack name, which prefixes all its service names.</summary>
+    /// <value>The default is null, which uses the environment name.</value>
     public string? StackName { get; set; }
 
     /// <summary>
-    /// Gets or sets the path of a client file, to deploy from a machine that is not a manager. <c>swarmctl client create</c> creates it.
+    /// Gets or sets the path of a client file, for deploying from a machine that is not a manager. Create one with <c>swarmctl client
+    /// create</c>.
     /// </summary>
     /// <value>
-    /// Default: null, which means the file in the variable <c>SWARM_CLIENT</c>. Without this variable, <see cref="ControlSocket"/> is used.
+    /// The default is null, which uses the <c>SWARM_CLIENT</c> environment variable. <see cref="ControlSocket"/> is used instead if it is
+    /// set or the variable is missing.
     /// </value>
     public string? ClientFile { get; set; }
 
-    /// <summary>Gets or sets the path of the control socket of a manager on this machine.</summary>
-    /// <value>Default: null, which means the variable <c>SWARM_SOCKET</c>, or <c>/var/run/swarmd.sock</c>.</value>
+    /// <summary>Gets or sets the path to a local manager's control socket.</summary>
+    /// <value>
+    /// The default is null, which uses the <c>SWARM_SOCKET</c> environment variable, falling back to <c>/var/run/swarmd.sock</c>.
+    /// </value>
     public string? ControlSocket { get; set; }
 
-    /// <summary>Gets or sets the maximum time until the tasks of all services run, or have ended after the removal.</summary>
-    /// <value>Default: 5 minutes. Must be greater than zero.</value>
+    /// <summary>Gets or sets how long to wait for all tasks to start after a deployment, or to stop after a removal.</summary>
+    /// <value>The default is 5 minutes. Must be greater than zero.</value>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Gets or sets whether the nodes receive the credentials of <c>docker login</c>, to pull private images.</summary>
-    /// <value>Default: false.</value>
+    /// <summary>Gets or sets whether to send <c>docker login</c> credentials to the nodes so they can pull private images.</summary>
+    /// <value>The default is false.</value>
     public bool WithRegistryCredentials { get; set; }
 
-    /// <summary>Gets or sets a function that connects to another cluster, for example in a test. Default: null.</summary>
+    /// <summary>Gets or sets an optional client factory that overrides the connection settings, for example in tests.</summary>
     internal Func<SwarmClient>? Connector { get; set; }
 
     /// <summary>Connects to the cluster.</summary>
@@ -49,7 +53,7 @@ public sealed class SwarmEnvironmentOptions
             return connector();
         }
 
-        // A path in the program has priority over the variables.
+        // Paths set in code take precedence over environment variables.
         string? file = ClientFile;
         if (file is null && ControlSocket is null)
         {
@@ -59,8 +63,8 @@ public sealed class SwarmEnvironmentOptions
         return file is not null ? SwarmClient.FromFile(file) : new SwarmClient(ControlSocket ?? Find(SocketVariable) ?? DefaultSocket);
     }
 
-    /// <summary>Checks whether a manager responds.</summary>
-    /// <exception cref="SwarmException">No manager responds. The message says how to select another cluster.</exception>
+    /// <summary>Verifies that a manager is reachable.</summary>
+    /// <exception cref="SwarmException">No manager responded. The message explains how to select another cluster.</exception>
     internal async Task CheckAsync(CancellationToken cancellationToken)
     {
         try

@@ -10,9 +10,7 @@ using Swarm.Aspire.Deploying;
 
 namespace Swarm.Aspire;
 
-/// <summary>
-/// A cluster as the target of a deployment. <see cref="SwarmEnvironmentExtensions.AddSwarmEnvironment"/> creates it.
-/// </summary>
+/// <summary>Represents a cluster as a deployment target. Created by <see cref="SwarmEnvironmentExtensions.AddSwarmEnvironment"/>.</summary>
 public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentResource
 {
     internal SwarmEnvironmentResource(string name, SwarmEnvironmentOptions options)
@@ -23,22 +21,20 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
         Annotations.Add(new PipelineConfigurationAnnotation(ConnectSteps));
     }
 
-    /// <summary>Gets the options of the deployment.</summary>
     internal SwarmEnvironmentOptions Options { get; }
 
-    /// <summary>Gets the name of the stack.</summary>
     internal string StackName => Options.StackName ?? Name.ToLowerInvariant();
 
     // Services in the same network find each other by name.
     ReferenceExpression IComputeEnvironmentResource.GetHostAddressExpression(EndpointReference endpointReference) =>
         ReferenceExpression.Create($"{ApplicationServices.GetName(endpointReference.Resource)}");
 
-    /// <summary>Gets whether a resource belongs to this environment.</summary>
-    /// <returns>False if the application selected another environment for it.</returns>
+    /// <summary>Determines whether a resource is deployed to this environment.</summary>
+    /// <returns>False if the resource is assigned to another environment.</returns>
     internal bool IsTargetOf(IResource resource) => resource.GetComputeEnvironment() is not { } selected || selected == this;
 
-    /// <summary>Finds the registry for the images of a resource.</summary>
-    /// <returns>The registry. Null if the images go directly to the nodes.</returns>
+    /// <summary>Finds the registry for a resource's images.</summary>
+    /// <returns>The registry, or null if images are sent directly to the nodes.</returns>
     internal IContainerRegistry? FindRegistry(IResource resource, DistributedApplicationModel model)
     {
         ContainerRegistryReferenceAnnotation? selected = resource
@@ -50,7 +46,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
         return selected?.Registry ?? onlyRegistry;
     }
 
-    // A build server can build images without access to the cluster, with "aspire do build".
+    // Check only when deploying, so that a build server can run "aspire do build" without cluster access.
     private Task CheckAsync(PipelineStepContext context) =>
         context.Services.GetRequiredService<IOptions<PipelineOptions>>().Value.Step is null or "" or WellKnownPipelineSteps.Deploy
             ? Options.CheckAsync(context.CancellationToken)
@@ -100,7 +96,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
             },
         ];
 
-    // Images must be ready before the services need them.
+    // Images must be built and pushed before the services are deployed.
     private void ConnectSteps(PipelineConfigurationContext context)
     {
         PipelineStep[] deployment = [.. context.GetSteps(this, WellKnownPipelineTags.DeployCompute)];
@@ -111,7 +107,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
             deployment.DependsOn(build);
             deployment.DependsOn(context.GetSteps(resource, WellKnownPipelineTags.PushContainerImage));
 
-            // .NET writes archives itself. Only files from other images need a container runtime on this machine.
+            // The .NET SDK writes image archives itself. A local container runtime is needed only to copy files from other images.
             if (
                 resource is ProjectResource
                 && FindRegistry(resource, context.Model) is null
@@ -123,7 +119,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
         }
     }
 
-    // Aspire runs this step twice.
+    // Must be idempotent, because Aspire runs this step twice.
     private Task SelectTargetsAsync(PipelineStepContext context)
     {
         if (context.ExecutionContext.IsRunMode)
@@ -154,7 +150,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
         context.Destination = ContainerImageDestination.Archive;
         context.ImageFormat = ContainerImageFormat.Docker;
 
-        // Without the last character, the .NET SDK would write a file with the name of the directory.
+        // Without the trailing slash, the .NET SDK would treat the path as a file name.
         context.OutputPath = ImageDelivery.GetDirectory(context.Services, context.Resource) + "/";
     }
 }

@@ -12,15 +12,14 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Client.Internal;
 
 /// <summary>
-/// Common functions of all operations: the gRPC clients, conversion of errors into <see cref="SwarmException"/>, large lists, and the
-/// search by name or id.
+/// Shared infrastructure for client operations: gRPC clients, conflict retries and translation of errors to <see cref="SwarmException"/>.
 /// </summary>
-/// <param name="invoker">Sends the calls.</param>
-/// <param name="time">The clock for delays. Default: the system clock.</param>
+/// <param name="invoker">The gRPC call invoker.</param>
+/// <param name="time">The time provider for delays. Defaults to the system clock.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 {
-    // Each try reads the object again after a conflict. If this many tries fail, another client writes the object continuously.
+    // Each attempt rereads the object, so this many conflicts means that another client is writing to it continuously.
     private const int MaxUpdateTries = 20;
 
     private readonly CallInvoker _invoker = invoker;
@@ -63,13 +62,13 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     /// <summary>Adjusts the number of watches held by this client's waits, and returns the new total.</summary>
     internal int AddWaitWatches(int count) => Interlocked.Add(ref _waitWatches, count);
 
-    /// <summary>Starts an operation on a task's node. The token cancels only the opening.</summary>
+    /// <summary>Starts an operation on a task's node. The token applies only to opening the channel.</summary>
     internal Task<TaskChannel> OpenAsync(Api.Ext.TaskRequest request, CancellationToken cancellationToken) =>
         TaskChannel.OpenAsync(_invoker, request, Time, cancellationToken);
 
     /// <summary>Waits for the response to a call.</summary>
     /// <exception cref="SwarmException">The server rejected the call or was unreachable.</exception>
-    /// <exception cref="OperationCanceledException">The caller cancelled the call.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     public static async Task<T> CallAsync<T>(AsyncUnaryCall<T> call, string? unimplemented = null)
     {
         using (call)
@@ -87,7 +86,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     /// <summary>Waits for the next message of a stream.</summary>
     /// <exception cref="SwarmException">The server rejected the call, or the connection was lost.</exception>
-    /// <exception cref="OperationCanceledException">The caller cancelled the call.</exception>
+    /// <exception cref="OperationCanceledException">The call was canceled.</exception>
     internal static async Task<bool> MoveNextAsync<T>(
         IAsyncStreamReader<T> stream,
         CancellationToken cancellationToken,
@@ -105,7 +104,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
         }
     }
 
-    /// <summary>Opens a stream and reads its messages. The errors are those of <see cref="MoveNextAsync"/>.</summary>
+    /// <summary>Opens a stream and reads its messages. Throws the same exceptions as <see cref="MoveNextAsync"/>.</summary>
     internal static async IAsyncEnumerable<T> ReadAllAsync<T>(
         Func<AsyncServerStreamingCall<T>> open,
         [EnumeratorCancellation] CancellationToken cancellationToken,
@@ -119,9 +118,13 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
         }
     }
 
-    /// <summary>Reads, changes and writes an object. Also retries if only the status of the object changed during an election.</summary>
+    /// <summary>
+    /// Performs a read-modify-write. Also retries a write interrupted by an election if only the object's status has changed.
+    /// </summary>
     /// <param name="read">Reads the object.</param>
-    /// <param name="getSettings">Gets all that the write can change. If it is still equal, an interrupted write was not applied.</param>
+    /// <param name="getSettings">
+    /// Selects everything the write can modify. If the result is unchanged, an interrupted write was not applied.
+    /// </param>
     /// <param name="write">Writes the changed object.</param>
     internal static Task<TResult> ReadModifyWriteAsync<T, TResult>(
         Func<Task<T>> read,
@@ -146,7 +149,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
             }
         });
 
-    /// <summary>Reads, changes and writes an object. Retries if another client changed the object at the same time.</summary>
+    /// <summary>Performs a read-modify-write, retrying on version conflicts.</summary>
     internal static async Task<T> ReadModifyWriteAsync<T>(Func<Task<T>> attempt)
     {
         for (int i = 1; ; i++)
@@ -162,11 +165,11 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
         }
     }
 
-    // SwarmKit's managers report this error only in the message.
+    // SwarmKit managers identify this error only by its message.
     internal static bool IsOutOfSequence(SwarmException e) =>
         e.Code == SwarmErrorCode.OutOfSequence || (e.Code != SwarmErrorCode.OutcomeUnknown && SwarmKitTexts.IsOutOfSequence(e.Message));
 
-    // The text says what an old manager cannot do. Without it, the user would see only the name of a method.
+    // The unimplemented argument describes the feature that an older manager lacks. Without it, the user would see only a method name.
     private static SwarmException ToError(RpcException e, string? unimplemented)
     {
         SwarmException error = RpcErrors.ToSwarmException(e);
@@ -180,7 +183,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     }
 }
 
-/// <summary>Throws <see cref="OperationCanceledException"/> if the caller cancels a call with one response. Thread-safe.</summary>
+/// <summary>Throws <see cref="OperationCanceledException"/> when the caller cancels a unary call. Thread-safe.</summary>
 internal sealed class CancellationInterceptor : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

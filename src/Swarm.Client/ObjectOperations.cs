@@ -7,17 +7,17 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>The operations that are the same for all kinds of objects, such as services, nodes and secrets. Thread-safe.</summary>
-/// <typeparam name="T">The type of the objects.</typeparam>
-/// <typeparam name="TFilters">The type of the filters for lists.</typeparam>
+/// <summary>Provides the operations common to services, nodes, secrets and other cluster objects. Thread-safe.</summary>
+/// <typeparam name="T">The object type.</typeparam>
+/// <typeparam name="TFilters">The list filter type.</typeparam>
 public abstract class ObjectOperations<T, TFilters>
     where T : class, IStoreObject
     where TFilters : class, IDeepCloneable<TFilters>, new()
 {
-    // With this length, a list has up to 36^4 parts. Each part contains about a millionth of all objects.
+    // Lets a list be split into up to 36^4 partitions, each holding about a millionth of the objects.
     private const int MaxPrefixLength = 4;
 
-    // Shorter texts are more likely a wrong name than the beginning of an id.
+    // A shorter string is more likely to be a mistyped name than an ID prefix.
     private const int MinIdPrefixLength = 4;
 
     private const string IdDigits = "0123456789abcdefghijklmnopqrstuvwxyz";
@@ -37,17 +37,19 @@ public abstract class ObjectOperations<T, TFilters>
     private protected string KindName => _kind.ToString().ToLowerInvariant();
 
     /// <summary>Gets an object.</summary>
-    /// <param name="id">The id of the object.</param>
+    /// <param name="id">The object ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The object.</returns>
     /// <exception cref="SwarmException">The object does not exist, or the call failed.</exception>
     public virtual Task<T> GetAsync(string id, CancellationToken cancellationToken = default) => SendGetAsync(id, cancellationToken);
 
-    /// <summary>Finds an object by its ID, or else by its name. ID prefixes need <see cref="SwarmClient.AcceptIdPrefixes"/>.</summary>
+    /// <summary>
+    /// Finds an object by ID, falling back to its name. Matching an ID prefix requires <see cref="SwarmClient.AcceptIdPrefixes"/>.
+    /// </summary>
     /// <param name="reference">An ID or a name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The object.</returns>
-    /// <exception cref="SwarmException">No object matches, or more than one.</exception>
+    /// <exception cref="SwarmException">No object matches, or the reference is ambiguous.</exception>
     public virtual async Task<T> ResolveAsync(string reference, CancellationToken cancellationToken = default)
     {
         if (reference.Length == 0)
@@ -63,7 +65,7 @@ public abstract class ObjectOperations<T, TFilters>
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
             {
-                // The text can also be a name that has the form of an id.
+                // The reference may be a name that happens to look like an ID.
             }
         }
 
@@ -88,10 +90,10 @@ public abstract class ObjectOperations<T, TFilters>
         };
     }
 
-    /// <summary>Lists objects. If the list is too large for one message, requests it in parts, by the first characters of the ids.</summary>
+    /// <summary>Lists objects. A list that is too large for one message is fetched in several requests, partitioned by ID prefix.</summary>
     /// <param name="filters">The filters. Default: all objects.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The objects, in any order.</returns>
+    /// <returns>The objects, in no particular order.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<T>> ListAsync(TFilters? filters = null, CancellationToken cancellationToken = default)
     {
@@ -112,10 +114,10 @@ public abstract class ObjectOperations<T, TFilters>
 
     private protected abstract Task<IReadOnlyList<T>> SendListAsync(TFilters filters, CancellationToken cancellationToken);
 
-    // All filters have these fields, but no common interface.
+    // Every filter type has these fields, but the types share no interface.
     private protected abstract (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(TFilters filters);
 
-    // Reads the object, changes a copy of its spec, and sends it with the version of the object. Repeats this after a conflict.
+    // Performs a read-modify-write on a copy of the spec, retrying on version conflicts.
     private protected Task<T> ChangeAsync<TSpec>(
         string id,
         Func<T, TSpec> getSpec,

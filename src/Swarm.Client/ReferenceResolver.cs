@@ -7,8 +7,8 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>
-/// Replaces the names of secrets, configs and networks in a spec by ids, because managers need the ids. If a secret or config has several
-/// versions, the name of the first version means the latest version. Thread-safe.
+/// Resolves the secret, config and network names in a spec to the IDs that managers require. For a versioned secret or config, the original
+/// name resolves to the latest version. Thread-safe.
 /// </summary>
 internal sealed class ReferenceResolver(ApiCalls calls)
 {
@@ -16,11 +16,11 @@ internal sealed class ReferenceResolver(ApiCalls calls)
     private readonly ConfigOperations _configs = new(calls);
     private readonly NetworkOperations _networks = new(calls);
 
-    /// <summary>Replaces all names by ids. Makes no calls if the spec contains no names.</summary>
-    /// <param name="spec">The spec. It does not change.</param>
+    /// <summary>Replaces all names with IDs. Makes no calls if the spec contains no names.</summary>
+    /// <param name="spec">The spec to resolve. It is not modified.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The same spec, or a copy with the ids.</returns>
-    /// <exception cref="SwarmException">No object has one of the names, or several objects have it.</exception>
+    /// <returns>A copy with the IDs filled in, or the original spec if it contains no names.</returns>
+    /// <exception cref="SwarmException">A name is unknown or ambiguous.</exception>
     public async Task<ServiceSpec> ResolveAsync(ServiceSpec spec, CancellationToken cancellationToken)
     {
         if (spec.Task is not { } task || !HasNames(task))
@@ -49,7 +49,7 @@ internal sealed class ReferenceResolver(ApiCalls calls)
 
     private static bool IsNamed(NetworkAttachmentConfig network) => network.Target.Length > 0 && !ObjectNaming.IsId(network.Target);
 
-    // Finds a credential spec in a config that the node would not get, because the container does not refer to it.
+    // Finds a credential spec whose config the container does not reference. Without a reference, the node never receives the config.
     private static Privileges.Types.CredentialSpec? FindCredentials(ContainerSpec container) =>
         container.Privileges?.CredentialSpec is { Config.Length: > 0 } credentials
         && !container.Configs.Any(c => c.ConfigId == credentials.Config)
@@ -63,7 +63,7 @@ internal sealed class ReferenceResolver(ApiCalls calls)
             Config config = await _configs.ResolveLatestAsync(credentials.Config, cancellationToken);
             credentials.Config = config.Id;
 
-            // As in Docker, this reference needs no file in the container.
+            // As in Docker, this config is not mounted as a file in the container.
             container.Configs.Add(
                 new ConfigReference
                 {

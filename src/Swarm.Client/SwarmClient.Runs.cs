@@ -18,8 +18,8 @@ public partial class SwarmClient
     /// <param name="cancellationToken">Detaches from a run that has an ID, and kills one that has none.</param>
     /// <returns>The outcome, exit code, output and files. A nonzero exit code is not an exception.</returns>
     /// <exception cref="Swarm.Core.SwarmException">
-    /// The spec is invalid, the caller lacks permission, or the cluster is unreachable. Or the ID was used with a different spec
-    /// (AlreadyExists), or its result has expired (FailedPrecondition).
+    /// The spec is invalid, the caller lacks permission, the cluster is unreachable, the ID was used with a different spec (AlreadyExists),
+    /// or the result has expired (FailedPrecondition).
     /// </exception>
     public virtual Task<RunResult> RunAsync(SandboxBuilder run, RunOptions options, CancellationToken cancellationToken = default) =>
         Sandboxes.RunAsync(run, options, cancellationToken);

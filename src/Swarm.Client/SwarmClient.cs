@@ -9,17 +9,17 @@ using Swarm.Rpc;
 namespace Swarm.Client;
 
 /// <summary>
-/// A client for the control API of a cluster. Errors are thrown as <see cref="Swarm.Core.SwarmException"/> with a message of one line.
+/// A client for the cluster control API. Errors are thrown as <see cref="Swarm.Core.SwarmException"/> with a single-line message.
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Most methods require ids. To find an object by name, use the <c>ResolveAsync</c> methods.
-/// If an election interrupts an operation, the client retries it for about 30 seconds. The cluster applies each change once.
+/// Most methods take IDs. To find an object by name, use the <c>ResolveAsync</c> methods. Operations interrupted by a leader election are
+/// retried for about 30 seconds, and the cluster applies each change only once.
 /// </remarks>
 public partial class SwarmClient : IAsyncDisposable
 {
-    /// <summary>The default timeout for one response of a manager: 1 minute.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The default per-call timeout, 1 minute.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
 
@@ -28,13 +28,14 @@ public partial class SwarmClient : IAsyncDisposable
     private readonly bool _acceptsIdPrefixes;
 
     /// <summary>
-    /// Creates a client that uses a call invoker, for example of the in-memory transport. The caller disposes the invoker's connection.
+    /// Creates a client over an existing call invoker, such as the in-memory transport's. The caller must dispose the underlying
+    /// connection.
     /// </summary>
-    /// <param name="invoker">Sends the calls.</param>
-    /// <param name="time">The clock for waiting. Default: the system clock.</param>
+    /// <param name="invoker">The gRPC call invoker.</param>
+    /// <param name="time">The clock for delays and timeouts. Default: the system clock.</param>
     /// <param name="callTimeout">
-    /// The timeout for one response. After it, the call fails with <c>DeadlineExceeded</c>. Must be greater than 0. Default: no limit.
-    /// Streams (logs, backups) have no limit.
+    /// How long to wait for a response before failing with <c>DeadlineExceeded</c>. Must be positive. Does not apply to streams such as
+    /// logs and backups. Default: no limit.
     /// </param>
     public SwarmClient(CallInvoker invoker, TimeProvider? time = null, TimeSpan? callTimeout = null)
         : this(invoker, connection: null, time, callTimeout) { }
@@ -71,14 +72,14 @@ public partial class SwarmClient : IAsyncDisposable
         Sandboxes = new SandboxOperations(calls, this);
     }
 
-    /// <summary>Creates a client for the manager on this machine. The first call opens the connection.</summary>
+    /// <summary>Creates a client for the local manager. The client connects on first use.</summary>
     /// <param name="controlSocketPath">The path of the manager's control socket.</param>
-    /// <param name="time">The clock for waiting. Default: the system clock.</param>
-    /// <param name="callTimeout">The timeout for one response. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="time">The clock for delays and timeouts. Default: the system clock.</param>
+    /// <param name="callTimeout">The per-call timeout. Default: <see cref="DefaultCallTimeout"/>.</param>
     public SwarmClient(string controlSocketPath, TimeProvider? time = null, TimeSpan? callTimeout = null)
         : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout) { }
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected SwarmClient()
         : this(acceptsIdPrefixes: false, TestDoubles.Invoker, time: null) { }
 
@@ -86,8 +87,8 @@ public partial class SwarmClient : IAsyncDisposable
         : this(connection.Invoker, connection, time, callTimeout) { }
 
     /// <summary>
-    /// Gets the object that sends the calls. Use it with the generated clients of <c>Swarm.Api</c> for calls that have no method here. Its
-    /// errors are <see cref="RpcException"/>.
+    /// Gets the gRPC call invoker. Use it with the generated <c>Swarm.Api</c> clients for calls that this class does not wrap. Those calls
+    /// throw <see cref="RpcException"/> on failure.
     /// </summary>
     public virtual CallInvoker Invoker { get; }
 
@@ -121,25 +122,25 @@ public partial class SwarmClient : IAsyncDisposable
     /// <summary>Gets the operations for custom resources.</summary>
     public virtual ResourceOperations Resources { get; }
 
-    /// <summary>Gets the operations for the output of tasks.</summary>
+    /// <summary>Gets the operations for task logs.</summary>
     public virtual LogOperations Logs { get; }
 
     /// <summary>Gets the operations for backups of the desired state.</summary>
     public virtual BackupOperations Backups { get; }
 
-    /// <summary>Gets the operations for programs that use this cluster from other machines.</summary>
+    /// <summary>Gets the operations for managing remote clients.</summary>
     public virtual ClientOperations Clients { get; }
 
     /// <summary>Gets the operations that move running tasks to other nodes.</summary>
     public virtual RebalanceOperations Rebalancing { get; }
 
-    /// <summary>Gets the operations that move all tasks away from nodes.</summary>
+    /// <summary>Gets the operations for draining nodes.</summary>
     public virtual DrainOperations Drains { get; }
 
-    /// <summary>Gets the operations for the events of the cluster.</summary>
+    /// <summary>Gets the operations for cluster events.</summary>
     public virtual EventOperations Events { get; }
 
-    /// <summary>Gets the operations for the container images of the nodes.</summary>
+    /// <summary>Gets the operations for container images on nodes.</summary>
     public virtual ImageOperations Images { get; }
 
     /// <summary>Gets the operations for sandboxes and warm pools.</summary>
@@ -156,16 +157,15 @@ public partial class SwarmClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates a client whose reads also work while the managers have no leader, for example after the loss of their majority. Then nobody
-    /// knows the current state, so a manager responds with the last state that it has received. Changes still need a leader. Use this
-    /// client to show the state to people. Decisions of programs usually need the current state.
+    /// Creates a client that accepts stale reads while the cluster has no leader, for example after losing quorum. A manager then responds
+    /// with its last known state. Writes still require a leader. Use this client for display, because automated decisions usually need
+    /// current state.
     /// </summary>
     /// <param name="onEarlierState">
-    /// Called for each response with an earlier state, before the caller receives it. The parameter is the time since which there is no
-    /// leader. Default: no action.
+    /// An optional callback, invoked before each stale response is returned, that receives the time the leader was lost.
     /// </param>
-    /// <returns>A client with the same connection. Dispose only this object, not the new client.</returns>
-    /// <remarks>If the client knows several managers, it prefers a manager that has a leader.</remarks>
+    /// <returns>A client that shares this client's connection. Dispose only the original client.</returns>
+    /// <remarks>A client with several managers prefers one that is in contact with a leader.</remarks>
     public virtual SwarmClient AcceptEarlierState(Action<DateTimeOffset>? onEarlierState = null) =>
         new(
             _acceptsIdPrefixes,
@@ -177,7 +177,7 @@ public partial class SwarmClient : IAsyncDisposable
     /// Creates a client that also accepts the first 4 or more characters of an ID wherever it accepts a name. Use it only for operator
     /// input: a name that does not exist can then match an unrelated object.
     /// </summary>
-    /// <returns>A client with the same connection. Dispose only this object, not the new client.</returns>
+    /// <returns>A client that shares this client's connection. Dispose only the original client.</returns>
     public virtual SwarmClient AcceptIdPrefixes() => new(acceptsIdPrefixes: true, Invoker, _time);
 
     /// <summary>
@@ -188,7 +188,7 @@ public partial class SwarmClient : IAsyncDisposable
     public static CallOptions AllowRetries(CallOptions options) => RetryInterceptor.AllowRetries(options);
 
     /// <summary>Closes the connection if this client created it.</summary>
-    /// <returns>Completes when the connection is closed.</returns>
+    /// <returns>A task that completes when the connection is closed.</returns>
     public virtual ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);

@@ -3,28 +3,25 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>
-/// Reads Compose files, and bundles of Docker 1.12 (<c>.dab</c>). The result is a <see cref="Stack"/> with the specs of all objects.
-/// Thread-safe.
-/// </summary>
+/// <summary>Loads Compose files and Docker 1.12 bundles (<c>.dab</c>) into a <see cref="Stack"/> of object specs. Thread-safe.</summary>
 /// <example><c>Stack shop = ComposeFile.Load("shop", "compose.yml");</c></example>
 public static class ComposeFile
 {
     private const string DefaultName = "compose.yml";
 
-    /// <summary>Reads files, with the variables of this process.</summary>
-    /// <param name="stack">The name of the stack. The names of all its objects start with it.</param>
-    /// <param name="paths">The paths of the files. They are merged, and later files have priority.</param>
+    /// <summary>Loads Compose files, interpolating variables from the process environment.</summary>
+    /// <param name="stack">The stack name, used as a prefix for its object names.</param>
+    /// <param name="paths">The files to merge. Later files take precedence.</param>
     /// <exception cref="SwarmException">
-    /// A file cannot be read, or is not valid. The message starts with the file and the line. <see cref="SwarmException.Reason"/> is the id of
-    /// a rule in <see cref="ComposeRules"/>.
+    /// A file is unreadable or invalid. The message starts with the file name and line number, and <see cref="SwarmException.Reason"/>
+    /// identifies a rule in <see cref="ComposeRules"/>.
     /// </exception>
     public static Stack Load(string stack, params string[] paths) => Load(stack, paths, new ComposeOptions());
 
-    /// <summary>Reads files.</summary>
-    /// <param name="stack">The name of the stack. The names of all its objects start with it.</param>
-    /// <param name="paths">The paths of the files. They are merged, and later files have priority.</param>
-    /// <exception cref="SwarmException">A file cannot be read, or is not valid. The message starts with the file and the line.</exception>
+    /// <summary>Loads Compose files with the specified options.</summary>
+    /// <param name="stack">The stack name, used as a prefix for its object names.</param>
+    /// <param name="paths">The files to merge. Later files take precedence.</param>
+    /// <exception cref="SwarmException">A file is unreadable or invalid. The message starts with the file name and line number.</exception>
     public static Stack Load(string stack, IEnumerable<string> paths, ComposeOptions options)
     {
         string[] files = Check(paths, options);
@@ -32,11 +29,11 @@ public static class ComposeFile
         return StackConverter.Convert(stack, loader.Load(files), loader.Scope);
     }
 
-    /// <summary>Reads the text of a file.</summary>
-    /// <param name="stack">The name of the stack. The names of all its objects start with it.</param>
-    /// <param name="text">The text, as in a Compose file.</param>
-    /// <param name="options">The options. Default: all default values. Relative paths start at the current directory.</param>
-    /// <exception cref="SwarmException">The text is not valid. The message starts with <c>compose.yml</c> and the line.</exception>
+    /// <summary>Parses a Compose file from a string.</summary>
+    /// <param name="stack">The stack name, used as a prefix for its object names.</param>
+    /// <param name="text">The file contents.</param>
+    /// <param name="options">The options, or null for the defaults, which resolve relative paths against the current directory.</param>
+    /// <exception cref="SwarmException">The content is invalid. The message starts with <c>compose.yml</c> and the line number.</exception>
     public static Stack Parse(string stack, string text, ComposeOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -44,13 +41,14 @@ public static class ComposeFile
         return StackConverter.Convert(stack, loader.Load(DefaultName, text), loader.Scope);
     }
 
-    /// <summary>Merges files, and writes the result as one Compose file. All values have their long forms.</summary>
-    /// <param name="paths">The paths of the files.</param>
-    /// <param name="options">The options. Default: all default values.</param>
+    /// <summary>Merges files into a single Compose document, with all values in long syntax.</summary>
+    /// <param name="paths">The files to merge.</param>
+    /// <param name="options">The options, or null for the defaults.</param>
     /// <returns>
-    /// The text of the file. Keys that have no effect in a cluster are missing. A dollar sign is <c>$$</c>, so the text can be read again.
+    /// The merged YAML, without keys that have no effect in a cluster. Dollar signs are escaped as <c>$$</c> so that it can be loaded
+    /// again.
     /// </returns>
-    /// <exception cref="SwarmException">A file cannot be read, or is not valid. The message starts with the file and the line.</exception>
+    /// <exception cref="SwarmException">A file is unreadable or invalid. The message starts with the file name and line number.</exception>
     public static string Format(IEnumerable<string> paths, ComposeOptions? options = null)
     {
         options ??= new ComposeOptions();
@@ -59,9 +57,9 @@ public static class ComposeFile
         return YamlWriter.Write(options.KeepVariables ? file : EscapeDollars(file));
     }
 
-    /// <summary>Prepares a value without variables for a reader that replaces variables.</summary>
+    /// <summary>Escapes a literal value to protect it from variable interpolation.</summary>
     /// <param name="node">The value.</param>
-    /// <returns>The value with <c>$$</c> for each dollar sign in its texts.</returns>
+    /// <returns>The value with every dollar sign replaced by <c>$$</c>.</returns>
     internal static ComposeNode EscapeDollars(ComposeNode node) =>
         node switch
         {

@@ -5,38 +5,37 @@ namespace Swarm.Compose;
 public sealed class ComposeOptions
 {
     /// <summary>
-    /// Gets or sets the variables for the texts of the files, for example for <c>${TAG}</c>. Default: null, which means the environment of this
-    /// process.
+    /// Gets or sets the variables used to interpolate expressions such as <c>${TAG}</c>. Default: null, which uses the process environment.
     /// </summary>
     public IReadOnlyDictionary<string, string>? Variables { get; set; }
 
     /// <summary>
-    /// Gets or sets files with more variables, in the format of Docker Compose. <see cref="Variables"/> have priority, then the last file.
-    /// Default: null, which means the file <c>.env</c> in <see cref="Directory"/>, if it exists.
+    /// Gets or sets env files, in Docker Compose format, that supply additional variables. Later files override earlier ones, and
+    /// <see cref="Variables"/> overrides them all. Default: null, which uses <c>.env</c> in <see cref="Directory"/> if it exists.
     /// </summary>
     public IReadOnlyList<string>? VariableFiles { get; set; }
 
     /// <summary>
-    /// Gets or sets the profiles to use. Services without a profile are always used. <c>*</c> means all profiles. The variable
-    /// <c>COMPOSE_PROFILES</c> adds more, separated by commas. Default: none.
+    /// Gets or sets the profiles to enable, in addition to the comma-separated list in <c>COMPOSE_PROFILES</c>. Use <c>*</c> for all
+    /// profiles. Services without a profile are always included. Default: none.
     /// </summary>
     public IReadOnlyList<string> Profiles { get; set; } = [];
 
-    /// <summary>Gets or sets the directory for relative paths. Default: null, which means the directory of the first file.</summary>
+    /// <summary>Gets or sets the base directory for relative paths. Default: null, which uses the first file's directory.</summary>
     public string? Directory { get; set; }
 
     /// <summary>
-    /// Gets or sets the function that reads a file: a Compose file, the data of a secret or config, or a file with variables. Default:
+    /// Gets or sets the function used to read Compose files, env files, and secret or config data. Default:
     /// <see cref="File.ReadAllBytes"/>.
     /// </summary>
     public Func<string, byte[]> ReadFile { get; set; } = File.ReadAllBytes;
 
     /// <summary>
-    /// Gets or sets whether variables stay as they are in the texts. Only <see cref="ComposeFile.Format"/> supports it. Default: false.
+    /// Gets or sets whether to skip variable interpolation. Supported only by <see cref="ComposeFile.Format"/>. Default: false.
     /// </summary>
     /// <remarks>
-    /// A file of <c>env_file</c> with a variable in its name cannot be read. So <c>environment</c> has priority over this file, also if an
-    /// earlier Compose file contains it.
+    /// An <c>env_file</c> whose path contains a variable cannot be read in this mode. As a result, <c>environment</c> values override that
+    /// file even if they come from an earlier Compose file.
     /// </remarks>
     public bool KeepVariables { get; set; }
 }

@@ -4,17 +4,17 @@ using Swarm.Api;
 namespace Swarm.Compose;
 
 /// <summary>
-/// The desired state of an application: its services, and the networks, secrets and configs that belong to it. <see cref="ComposeFile"/>
-/// creates it. A program can change the specs before it deploys the stack.
+/// The desired state of an application: its services, networks, secrets and configs. Load one with <see cref="ComposeFile"/>. You can
+/// modify the specs before deploying.
 /// </summary>
 public sealed class Stack
 {
     internal Stack(string name) => Name = name;
 
-    /// <summary>Gets the name. The names of most objects start with it, for example <c>shop_web</c>.</summary>
+    /// <summary>Gets the stack name, which prefixes most object names, as in <c>shop_web</c>.</summary>
     public string Name { get; }
 
-    /// <summary>Gets the networks. Networks that no service uses are missing.</summary>
+    /// <summary>Gets the networks, excluding those that no service uses.</summary>
     public IReadOnlyList<NetworkSpec> Networks { get; internal init; } = [];
 
     /// <summary>Gets the secrets, with their data.</summary>
@@ -23,20 +23,22 @@ public sealed class Stack
     /// <summary>Gets the configs, with their data.</summary>
     public IReadOnlyList<ConfigSpec> Configs { get; internal init; } = [];
 
-    /// <summary>Gets the services, in the order of the file. They have the names of networks, secrets and configs, not their ids.</summary>
+    /// <summary>Gets the services in file order. They reference networks, secrets and configs by name rather than ID.</summary>
     public IReadOnlyList<ServiceSpec> Services { get; internal init; } = [];
 
     /// <summary>Gets the objects that must exist before the stack is deployed.</summary>
     public IReadOnlyList<StackReference> External { get; internal init; } = [];
 
-    /// <summary>Gets the names of all networks that the file defines. Users can attach containers to a network that no service uses.</summary>
+    /// <summary>
+    /// Gets the names of all networks the file defines, including those no service uses, because standalone containers can attach to them.
+    /// </summary>
     internal IReadOnlyList<string> DefinedNetworks { get; init; } = [];
 
-    /// <summary>Gets the parts of the file that have no effect, or probably another effect than expected.</summary>
+    /// <summary>Gets warnings about settings that are ignored or may not behave as expected.</summary>
     public IReadOnlyList<StackWarning> Warnings { get; internal init; } = [];
 
-    /// <summary>Creates a copy with other services.</summary>
-    /// <returns>The copy. It shares the other specs.</returns>
+    /// <summary>Creates a copy with the specified services.</summary>
+    /// <returns>A shallow copy that shares the remaining specs.</returns>
     internal Stack WithServices(IReadOnlyList<ServiceSpec> services) =>
         new(Name)
         {

@@ -3,12 +3,14 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The labels by which stacks are found. <c>docker stack</c> uses the same labels, so both programs can manage the same stacks.</summary>
+/// <summary>
+/// The labels that identify a stack's objects. <c>docker stack</c> uses the same labels, so both tools can manage the same stacks.
+/// </summary>
 public static class StackLabels
 {
-    /// <summary>The label with the name of the stack. All objects of a stack have it.</summary>
+    /// <summary>The label that holds the stack name. It is set on every object in the stack.</summary>
     public const string Namespace = ObjectNaming.StackLabel;
 
-    /// <summary>The label with the image of a service as in the Compose file, without the digest.</summary>
+    /// <summary>The label that holds a service's image as written in the Compose file, before digest resolution.</summary>
     public const string Image = "com.docker.stack.image";
 }

@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Compose;
 
-/// <summary>An object that a stack uses but does not contain. In Compose files it has <c>external: true</c>. Immutable.</summary>
+/// <summary>An object that a stack uses but does not own, marked <c>external: true</c> in the Compose file. Immutable.</summary>
 /// <param name="Kind">The kind: network, secret or config.</param>
 /// <param name="Name">The name of the object in the cluster.</param>
 public sealed record StackReference(ObjectKind Kind, string Name);

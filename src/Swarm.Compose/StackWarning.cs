@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Compose;
 
-/// <summary>A part of a Compose file that is valid, but that probably does not do what its author expects. Immutable.</summary>
-/// <param name="File">The name of the file.</param>
-/// <param name="Line">The line, from 1.</param>
-/// <param name="Message">What happens, for example that a key is ignored.</param>
+/// <summary>A warning about Compose content that is valid but probably does not do what the author intended. Immutable.</summary>
+/// <param name="File">The file name.</param>
+/// <param name="Line">The one-based line number.</param>
+/// <param name="Message">A description of the problem, such as an ignored key.</param>
 public sealed record StackWarning(string File, int Line, string Message)
 {
     /// <summary>Formats the warning.</summary>
-    /// <returns>For example <c>compose.yml:7: services.web.build is ignored: …</c>.</returns>
+    /// <returns>A string such as <c>compose.yml:7: services.web.build: this key is ignored: …</c>.</returns>
     public override string ToString() => $"{File}:{Line}: {Message}";
 }

@@ -7,19 +7,24 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Decides which nodes and tasks keep the addresses of the clients of published ports. A task can see such an address only if its replies
-/// return to the node that the client called. Otherwise that node translates the address. Pure functions.
+/// Determines which nodes and tasks preserve client source addresses on published ports. A task can see the real address only if its
+/// replies return through the node the client connected to; otherwise that node applies source NAT. All methods are pure.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClientAddresses
 {
-    /// <summary>The engine label of a node with networks. Its value is <see cref="Kept"/>, or the reason why the node translates.</summary>
+    /// <summary>
+    /// The engine label reported by nodes that support networks. Its value is <see cref="Kept"/>, or the reason the node applies source
+    /// NAT.
+    /// </summary>
     public const string Label = "swarm.ext.v1.client-addresses";
 
-    /// <summary>The value that says that tasks see the addresses of their clients.</summary>
+    /// <summary>The label value indicating that tasks see real client addresses.</summary>
     public const string Kept = "kept";
 
-    /// <summary>Gets why addresses are translated for connections to the ports of a node, and to its tasks. Empty if they are kept.</summary>
+    /// <summary>
+    /// Gets the reason source NAT applies to a node's ports and tasks, or an empty string if client addresses are preserved.
+    /// </summary>
     public static string WhyTranslated(Node node)
     {
         if (node.Description?.Engine is { } engine && engine.Labels.TryGetValue(Label, out string? value) && value.Length > 0)
@@ -35,7 +40,7 @@ public static class ClientAddresses
         return "an older version";
     }
 
-    /// <summary>Gets why the replies of a task may not leave through the network for published ports. Empty if they do.</summary>
+    /// <summary>Gets the reason a task's replies might bypass the ingress network, or an empty string if they go through it.</summary>
     public static string WhyTranslated(ClusterTask task)
     {
         if (task.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) == true)
@@ -49,10 +54,12 @@ public static class ClientAddresses
             : $"the network {network.Spec?.Annotations?.Name} {(network.IsIngress() ? "is internal" : $"has the driver {network.GetDriver()}")}";
     }
 
-    /// <summary>Gets whether a task is in the network for published ports.</summary>
+    /// <summary>Determines whether a task is attached to the ingress network.</summary>
     public static bool IsInIngress(ClusterTask task) => NetworksOf(task).Any(static n => n.IsIngress());
 
-    /// <summary>Gets the ranges of the other networks of a task. It would send replies to clients in these ranges into these networks.</summary>
+    /// <summary>
+    /// Gets the subnets of a task's non-ingress networks. Replies to clients in these ranges would be misrouted to those networks.
+    /// </summary>
     public static IEnumerable<IPNetwork> GetOtherRanges(ClusterTask task) =>
         NetworksOf(task).Where(static n => !n.IsIngress()).SelectMany(static n => n.GetSubnets());
 

@@ -31,7 +31,7 @@ public static class ForeignText
         return string.Join('\n', text.Split('\n').Select(Clean));
     }
 
-    /// <summary>Gets whether a string is nonempty, within a length, valid UTF-16 and free of control characters.</summary>
+    /// <summary>Determines whether a string is nonempty, within the length limit, valid UTF-16 and free of control characters.</summary>
     public static bool IsPrintable(string text, int maxLength)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -43,7 +43,7 @@ public static class ForeignText
             }
             else if (char.IsControl(text[i]) || char.IsSurrogate(text[i]))
             {
-                // UTF-8 cannot contain half of a pair, so different keys would become equal.
+                // UTF-8 cannot encode a lone surrogate, so distinct keys could collide.
                 return false;
             }
         }

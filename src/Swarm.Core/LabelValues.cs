@@ -6,18 +6,18 @@ using Swarm.Api;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads and writes the values of labels that contain settings.</summary>
+/// <summary>Parses and formats settings stored in labels.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LabelValues
 {
-    /// <summary>Gets the value of a label. Null if there is no such label.</summary>
+    /// <summary>Gets a label's value, or null if the label is missing.</summary>
     public static string? Find(Annotations? annotations, string label) =>
         annotations is not null && annotations.Labels.TryGetValue(label, out string? value) ? value : null;
 
     /// <summary>Formats a duration as a number of seconds.</summary>
     internal static string FormatSeconds(TimeSpan time) => time.TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture);
 
-    /// <summary>Parses a number of seconds. Null if the text is not a number in the range.</summary>
+    /// <summary>Parses a number of seconds, returning null if it is invalid or out of range.</summary>
     internal static TimeSpan? ParseSeconds(string text, TimeSpan min, TimeSpan max) =>
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double seconds)
         && seconds >= min.TotalSeconds
@@ -25,11 +25,11 @@ public static class LabelValues
             ? TimeSpan.FromSeconds(seconds)
             : null;
 
-    /// <summary>Parses a whole number that is not negative. Null if the text is not a number up to the maximum.</summary>
+    /// <summary>Parses a non-negative integer, returning null if it is invalid or exceeds the maximum.</summary>
     internal static int? ParseNumber(string text, int max) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= max ? number : null;
 
-    /// <summary>Throws an error if a condition is false.</summary>
+    /// <summary>Throws an <c>InvalidArgument</c> error if the condition is false.</summary>
     public static void Require([DoesNotReturnIf(false)] bool condition, string error)
     {
         if (!condition)
@@ -38,7 +38,7 @@ public static class LabelValues
         }
     }
 
-    /// <summary>Rejects the labels with a prefix that are not known. Otherwise, a mistyped label would silently have no effect.</summary>
+    /// <summary>Rejects unknown labels under the given prefix so that typos are not silently ignored.</summary>
     internal static void RequireKnown(Annotations? annotations, string prefix, params string[] known)
     {
         foreach (string label in annotations?.Labels.Keys ?? [])
@@ -50,13 +50,13 @@ public static class LabelValues
         }
     }
 
-    /// <summary>Parses a time with a unit, such as <c>90s</c>. Null if the text is null or not valid.</summary>
+    /// <summary>Parses a duration such as <c>90s</c>, returning null if it is missing or invalid.</summary>
     internal static TimeSpan? ParseDuration(string? text) => text is not null && GoDuration.TryParse(text, out TimeSpan time) ? time : null;
 
-    /// <summary>Formats a time with a unit.</summary>
+    /// <summary>Formats a duration with unit suffixes.</summary>
     internal static string FormatDuration(TimeSpan time) => GoDuration.Format(time);
 
-    /// <summary>Parses a size above 0, such as <c>10MiB</c>, into bytes. Null if the text is null or not valid.</summary>
+    /// <summary>Parses a positive size such as <c>10MiB</c> into bytes, returning null if it is missing or invalid.</summary>
     internal static long? ParseSize(string? text)
     {
         try

@@ -8,7 +8,7 @@ namespace Swarm.Core;
 /// <summary>Helpers for the names and IDs by which users refer to cluster objects. Thread-safe.</summary>
 public static class ObjectNaming
 {
-    /// <summary>The label with the name of the stack that an object belongs to. <c>docker stack</c> uses the same label.</summary>
+    /// <summary>The label that names the stack an object belongs to. <c>docker stack</c> uses the same label.</summary>
     public const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>
@@ -20,7 +20,7 @@ public static class ObjectNaming
         ArgumentNullException.ThrowIfNull(o);
         return o switch
         {
-            // A new node has not reported its host name yet.
+            // A new node may not have reported its host name yet.
             Node { Description.Hostname: { Length: > 0 } hostname } => hostname,
             ClusterTask task => GetTaskName(task),
             _ => o.Name,

@@ -6,18 +6,18 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// The rule for each address that one machine reports and another machine calls. Without it, a hostile worker could make a gateway or a
-/// manager call itself, or the service of its cloud that has the credentials of the machine. Thread-safe.
+/// Validates addresses reported by other machines to prevent server-side request forgery. Otherwise, a malicious worker could make a
+/// gateway or manager call itself, or the cloud metadata service that holds its credentials. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReportedAddress
 {
     private static readonly IPNetwork[] Forbidden =
     [
-        // Link-local addresses. Most clouds serve credentials there.
+        // Link-local ranges, where most clouds host their metadata service.
         IPNetwork.Parse("169.254.0.0/16"),
         IPNetwork.Parse("fe80::/10"),
-        // Other addresses of such services: Amazon, Google, Alibaba, Oracle and Azure.
+        // Other metadata endpoints: Amazon, Google, Alibaba, Oracle and Azure.
         IPNetwork.Parse("fd00:ec2::/32"),
         IPNetwork.Parse("fd20:ce::254/128"),
         IPNetwork.Parse("100.100.100.200/32"),
@@ -31,25 +31,27 @@ public static class ReportedAddress
 
     private static readonly IPNetwork ThisNetwork = IPNetwork.Parse("0.0.0.0/8");
 
-    // A router replaces these addresses by the IPv4 address in their last four bytes (RFC 6052).
+    // NAT64 translates these to the IPv4 address in their last four bytes (RFC 6052).
     private static readonly IPNetwork Translated = IPNetwork.Parse("64:ff9b::/96");
 
-    /// <summary>Gets whether an address can lead to the credentials of a cloud, or to several machines.</summary>
+    /// <summary>Gets whether an address may reach a cloud metadata service, or is a multicast or broadcast address.</summary>
     public static bool IsForbidden(IPAddress address)
     {
         IPAddress plain = Unwrap(address);
         return Array.Exists(Forbidden, range => range.Contains(plain));
     }
 
-    /// <summary>Gets whether an address leads to the machine of the caller. Linux treats 0.0.0.0 and :: in this way, too.</summary>
+    /// <summary>Gets whether an address loops back to the caller's machine. On Linux, this includes 0.0.0.0 and ::.</summary>
     internal static bool IsOfCaller(IPAddress address)
     {
         IPAddress plain = Unwrap(address);
         return IPAddress.IsLoopback(plain) || ThisNetwork.Contains(plain) || plain.Equals(IPAddress.IPv6Any);
     }
 
-    /// <summary>Gets the address in an engine label of a node. If others must not call it, gets the source address of its session.</summary>
-    /// <returns>An IP address. Empty if the node never connected to a manager.</returns>
+    /// <summary>
+    /// Gets the address from a node's engine label, falling back to the session's source address if it is missing or unsafe.
+    /// </summary>
+    /// <returns>An IP address, or an empty string if the node has never connected to a manager.</returns>
     internal static string Select(Node node, string label)
     {
         string source = node.Status?.Addr ?? "";
@@ -67,7 +69,7 @@ public static class ReportedAddress
         return (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
     }
 
-    // Removes the scope, too: ::1%1 is not equal to ::1.
+    // Also strips the scope ID, since ::1%1 does not equal ::1.
     private static IPAddress Unwrap(IPAddress address)
     {
         byte[] bytes = address.GetAddressBytes();

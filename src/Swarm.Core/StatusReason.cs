@@ -3,64 +3,64 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The reason for the status of a node, a task or an update. <see cref="StatusText"/> writes and reads it.</summary>
+/// <summary>The reason for a node, task or update status. <see cref="StatusText"/> encodes it in the status message.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum StatusReason
 {
-    /// <summary>The status has no reason that this version knows.</summary>
+    /// <summary>The reason is missing or unknown to this version.</summary>
     None,
 
-    /// <summary>The host of a node is stopping or has stopped.</summary>
+    /// <summary>The node's host is stopping or has stopped.</summary>
     NodeStopping,
 
-    /// <summary>A node stops and starts again soon. Its tasks continue.</summary>
+    /// <summary>The node is restarting. Its tasks keep running.</summary>
     NodeRestarting,
 
-    /// <summary>The session of a node has ended without an announcement.</summary>
+    /// <summary>The node's session closed unexpectedly.</summary>
     NodeReconnecting,
 
-    /// <summary>The connection of a node closed, and the node did not connect again at once.</summary>
+    /// <summary>The node's connection closed, and it did not reconnect promptly.</summary>
     NodeEnded,
 
-    /// <summary>A node has missed its heartbeats.</summary>
+    /// <summary>The node has missed its heartbeats.</summary>
     NodeSilent,
 
-    /// <summary>A task must leave its node, for example because the node no longer meets its constraints.</summary>
+    /// <summary>The task was evicted, for example because its node no longer satisfies its constraints.</summary>
     TaskRejected,
 
-    /// <summary>A task has ended with exit code 0 before the last boot. A shutdown ends most programs in this way.</summary>
+    /// <summary>The task exited with code 0 before the last boot, as most processes do during a system shutdown.</summary>
     TaskEndedWithMachine,
 
-    /// <summary>A task ran inside an earlier process of its node.</summary>
+    /// <summary>The task was running inside a node process that has since restarted.</summary>
     TaskEndedWithNode,
 
-    /// <summary>The local volume with the data of a task no longer exists.</summary>
+    /// <summary>The local volume that held the task's data no longer exists.</summary>
     DataGone,
 
-    /// <summary>The node does not have the image of a task, and cannot pull it.</summary>
+    /// <summary>The task's image is not on the node and cannot be pulled.</summary>
     ImageMissing,
 
-    /// <summary>The same as <see cref="ImageMissing"/>, and the registry may require other credentials.</summary>
+    /// <summary>Like <see cref="ImageMissing"/>, but the registry may require different credentials.</summary>
     ImageDenied,
 
-    /// <summary>The container of a task did not start.</summary>
+    /// <summary>The task's container failed to start.</summary>
     ContainerNotStarted,
 
-    /// <summary>The health check of a container has failed.</summary>
+    /// <summary>The container failed its health check.</summary>
     ContainerUnhealthy,
 
-    /// <summary>The canaries of an update do not all run yet, or are still monitored.</summary>
+    /// <summary>The update's canaries are still starting or being monitored.</summary>
     CanariesStart,
 
-    /// <summary>The canaries of an update run, and wait for their promotion.</summary>
+    /// <summary>The canaries are running and awaiting promotion.</summary>
     CanariesWait,
 
-    /// <summary>An update continues after its canaries.</summary>
+    /// <summary>The canaries have been promoted and the update is proceeding.</summary>
     CanariesPromoted,
 
-    /// <summary>The service of an update had no replicas. All its tasks count as updated.</summary>
+    /// <summary>The service had no replicas when the update began, so all of its tasks count as updated.</summary>
     UpdateFromZero,
 
-    /// <summary>A rollback was complete before a restore. No update has failed in the new cluster.</summary>
+    /// <summary>The rollback completed before a backup was restored, so no update has failed in the new cluster.</summary>
     RolledBackBeforeBackup,
 }

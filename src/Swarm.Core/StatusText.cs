@@ -5,11 +5,11 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Writes and reads the codes in the message of a status. Pure functions.</summary>
+/// <summary>Pure functions that read and write machine-readable tags in status messages.</summary>
 /// <remarks>
-/// In SwarmKit's API, a status has a state and a message, but no field for a code. So tags follow the sentence for people:
-/// <c>the host is stopping [swarm.reason=node-stopping]</c>. Decisions read only the tags, so each sentence can change. A message without a
-/// tag can come from SwarmKit: see <see cref="SwarmKitTexts"/>.
+/// SwarmKit's status types have no field for a reason code, so tags are appended to the message: <c>the host is stopping
+/// [swarm.reason=node-stopping]</c>. Code depends only on the tags, which leaves the wording free to change. For untagged messages from
+/// SwarmKit, see <see cref="SwarmKitTexts"/>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StatusText
@@ -18,7 +18,7 @@ public static class StatusText
     private const string ReasonTag = "reason";
     private const string TaskTag = "task";
 
-    // The codes are on disks, and nodes of other versions read them. Never change one.
+    // Never change these codes. They are persisted, and read by nodes running other versions.
     private static readonly Dictionary<StatusReason, string> Codes = new()
     {
         [StatusReason.NodeStopping] = "node-stopping",
@@ -43,27 +43,27 @@ public static class StatusText
         StringComparer.Ordinal
     );
 
-    /// <summary>Creates the message for the reason of a node or an update, or for <see cref="StatusReason.TaskRejected"/>.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The reason has no sentence of its own.</exception>
+    /// <summary>Creates the standard message for a node or update reason, or for <see cref="StatusReason.TaskRejected"/>.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The reason has no standard message.</exception>
     public static string Create(StatusReason reason) => Create(Describe(reason), reason);
 
-    /// <summary>Creates a message from a text and a reason. The text can come from others: it cannot forge a tag.</summary>
+    /// <summary>Creates a message tagged with a reason. The text is sanitized so that untrusted input cannot forge a tag.</summary>
     public static string Create(string text, StatusReason reason = StatusReason.None)
     {
         string safe = text.Replace(TagStart, " [swarm ", StringComparison.Ordinal);
         return Codes.TryGetValue(reason, out string? code) ? safe + CreateTag(ReasonTag, code) : safe;
     }
 
-    /// <summary>Creates the message of a failed update.</summary>
-    /// <param name="text">What happened.</param>
-    /// <param name="taskId">The task because of which the update has failed, or null.</param>
+    /// <summary>Creates the message for a failed update.</summary>
+    /// <param name="text">A description of the failure.</param>
+    /// <param name="taskId">The ID of the task that caused the failure, or null.</param>
     public static string CreateFailure(string text, string? taskId) => Create(text) + (taskId is null ? "" : CreateTag(TaskTag, taskId));
 
-    /// <summary>Creates a tag to append to a message. Empty without values.</summary>
+    /// <summary>Creates a tag to append to a message, or an empty string if there are no values.</summary>
     public static string CreateTag(string name, params IReadOnlyList<string> values) =>
         values.Count == 0 ? "" : $"{TagStart}{name}={string.Join(',', values.Select(Escape))}]";
 
-    /// <summary>Gets the values of a tag. Empty if the message does not have it.</summary>
+    /// <summary>Gets a tag's values, or an empty array if the tag is absent.</summary>
     public static string[] ReadTag(string? message, string name)
     {
         if (message is null || !message.Contains(TagStart, StringComparison.Ordinal))
@@ -77,33 +77,33 @@ public static class StatusText
         return end < 0 ? [] : Array.ConvertAll(message[(start + prefix.Length)..end].Split(','), Uri.UnescapeDataString);
     }
 
-    /// <summary>Gets the reason for the status of a node.</summary>
+    /// <summary>Gets the reason for a node's status.</summary>
     public static StatusReason GetReason(this NodeStatus? status) => FindReason(status?.Message) ?? SwarmKitTexts.GetReason(status);
 
-    /// <summary>Gets the reason for the status of a task.</summary>
+    /// <summary>Gets the reason for a task's status.</summary>
     public static StatusReason GetReason(this ClusterTaskStatus? status) => FindReason(status?.Message) ?? SwarmKitTexts.GetReason(status);
 
-    /// <summary>Gets the reason for the status of an update.</summary>
+    /// <summary>Gets the reason for an update's status.</summary>
     public static StatusReason GetReason(this UpdateStatus? status) => FindReason(status?.Message) ?? StatusReason.None;
 
-    /// <summary>Gets the id of the task because of which an update has failed. Null if the status names none.</summary>
+    /// <summary>Gets the ID of the task that caused an update to fail, or null if none is recorded.</summary>
     public static string? GetFailedTaskId(this UpdateStatus? status) =>
         ReadTag(status?.Message, TaskTag) is [string id] ? id : SwarmKitTexts.FindFailedTaskId(status);
 
-    /// <summary>Gets a message without its tags, for people.</summary>
+    /// <summary>Strips the tags from a message for display.</summary>
     public static string WithoutTags(string? message)
     {
-        // Other code can have added a sentence after a tag.
+        // Keep any text that was appended after a tag.
         string[] parts = (message ?? "").Split(TagStart);
         return parts[0] + string.Concat(parts.Skip(1).Select(static part => part[(part.IndexOf(']', StringComparison.Ordinal) + 1)..]));
     }
 
-    /// <summary>Gets whether a task has ended because its machine or the program of its node has restarted.</summary>
+    /// <summary>Gets whether a task stopped because its machine or node process restarted.</summary>
     public static bool HasEndedWithHost(this ClusterTaskStatus? status) =>
         status.GetReason() is StatusReason.TaskEndedWithNode or StatusReason.TaskEndedWithMachine;
 
-    /// <summary>Gets the sentence for a reason.</summary>
-    /// <exception cref="ArgumentOutOfRangeException">The reason has no sentence of its own, because its text contains details.</exception>
+    /// <summary>Gets the standard message for a reason, without tags.</summary>
+    /// <exception cref="ArgumentOutOfRangeException">The reason has no standard message because its details vary.</exception>
     public static string Describe(StatusReason reason) =>
         reason switch
         {

@@ -6,13 +6,13 @@ namespace Swarm.Core;
 /// <summary>Cluster defaults and limits. Settings that also exist in SwarmKit have the same values.</summary>
 public static partial class SwarmDefaults
 {
-    /// <summary>The name of the cluster object. There is only one.</summary>
+    /// <summary>The name of the singleton cluster object.</summary>
     public const string ClusterName = "default";
 
-    /// <summary>The time that a task has to stop before it is killed.</summary>
+    /// <summary>How long a task is given to stop before it is killed.</summary>
     public static readonly TimeSpan StopGracePeriod = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time from the end of a task to its restart.</summary>
+    /// <summary>The delay between a task's exit and its restart.</summary>
     public static readonly TimeSpan RestartDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>The number of finished tasks to keep for each slot, or for each node of a global service.</summary>

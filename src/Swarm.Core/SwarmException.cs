@@ -1,41 +1,41 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>An error that can occur in normal operation. It has a code for programs and a message of one line for people.</summary>
+/// <summary>Represents an operational error, with a machine-readable code and a single-line message.</summary>
 public class SwarmException : Exception
 {
-    /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/>.</summary>
+    /// <summary>Creates an exception with the <see cref="SwarmErrorCode.Internal"/> code.</summary>
     public SwarmException()
         : this(SwarmErrorCode.Internal, "internal error") { }
 
-    /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/>.</summary>
-    /// <param name="message">The message, in one line.</param>
+    /// <summary>Creates an exception with the <see cref="SwarmErrorCode.Internal"/> code and a message.</summary>
+    /// <param name="message">A single-line error message.</param>
     public SwarmException(string message)
         : this(SwarmErrorCode.Internal, message) { }
 
-    /// <summary>Creates an error with the code <see cref="SwarmErrorCode.Internal"/> and its cause.</summary>
-    /// <param name="message">The message, in one line.</param>
+    /// <summary>Creates an exception with the <see cref="SwarmErrorCode.Internal"/> code, a message and an inner exception.</summary>
+    /// <param name="message">A single-line error message.</param>
     public SwarmException(string message, Exception innerException)
         : this(SwarmErrorCode.Internal, message, innerException) { }
 
-    /// <summary>Creates an error.</summary>
-    /// <param name="message">The message, in one line: what happened, then what to do.</param>
-    /// <param name="innerException">The cause, if there is one.</param>
+    /// <summary>Creates an exception with the specified code and message.</summary>
+    /// <param name="message">A single-line message that says what failed and how to fix it.</param>
+    /// <param name="innerException">The underlying exception, if any.</param>
     public SwarmException(SwarmErrorCode code, string message, Exception? innerException = null)
         : base(message, innerException) => Code = code;
 
-    /// <summary>Gets the code.</summary>
+    /// <summary>Gets the error code.</summary>
     public SwarmErrorCode Code { get; }
 
     /// <summary>
-    /// Gets the exact reason as a constant for programs, for example <c>name-length</c>. Null if the error has none. Responses of managers
-    /// contain the reason. Responses of SwarmKit managers do not.
+    /// Gets a machine-readable identifier for the specific error, such as <c>name-length</c>, or null if there is none. This library's
+    /// managers include it in their responses; SwarmKit managers do not.
     /// </summary>
     public string? Reason { get; init; }
 
     /// <summary>
-    /// Gets the values in the message, so that a program can write its own text. Empty if there is no <see cref="Reason"/>. In the response
-    /// of a manager, all values are strings.
+    /// Gets the message's format arguments, for use in custom messages. The list is empty if there is no <see cref="Reason"/>. Arguments
+    /// received from a manager are always strings.
     /// </summary>
     public IReadOnlyList<object?> Arguments { get; init; } = [];
 

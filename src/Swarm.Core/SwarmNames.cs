@@ -3,7 +3,7 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The rules for the names of objects.</summary>
+/// <summary>Validation rules for object names.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SwarmNames
 {
@@ -13,19 +13,17 @@ public static class SwarmNames
     /// <summary>The maximum length of a secret or config name, in characters.</summary>
     public const int MaxSecretName = 64;
 
-    /// <summary>Gets whether a text is a valid name of a service or network.</summary>
-    /// <remarks>
-    /// A name has letters, digits, '-' and '_', and at most 63 characters. The first and the last character are a letter or a digit.
-    /// </remarks>
+    /// <summary>Determines whether a string is a valid service or network name.</summary>
+    /// <remarks>A name can contain up to 63 letters, digits, '-' and '_', and must start and end with a letter or digit.</remarks>
     /// <returns>True if the name is valid.</returns>
     public static bool IsServiceName(ReadOnlySpan<char> name) => IsName(name, MaxServiceName, allowDot: false);
 
-    /// <summary>Gets whether a text is a valid name of a secret or config.</summary>
-    /// <remarks>The rules are the same as for services. In addition, '.' is allowed, and the maximum length is 64 characters.</remarks>
+    /// <summary>Determines whether a string is a valid secret or config name.</summary>
+    /// <remarks>The service name rules apply, except that '.' is allowed and the maximum length is 64 characters.</remarks>
     /// <returns>True if the name is valid.</returns>
     public static bool IsSecretName(ReadOnlySpan<char> name) => IsName(name, MaxSecretName, allowDot: true);
 
-    /// <summary>Explains why a custom resource's kind or name is invalid. Null if it is valid.</summary>
+    /// <summary>Explains why a custom resource's kind or name is invalid, or returns null if it is valid.</summary>
     public static string? FindResourceNameProblem(string part, string value) =>
         IsServiceName(value) && !value.Any(char.IsAsciiLetterUpper)
             ? null

@@ -22,7 +22,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard;
 
-/// <summary>Handles the requests of all pages. Thread-safe.</summary>
+/// <summary>Handles dashboard API requests. Thread-safe.</summary>
 internal sealed class DashboardServer
 {
     private const int MaxTail = 10_000;
@@ -58,10 +58,11 @@ internal sealed class DashboardServer
         _actions = new ActionRunner(client, new ImageResolver(options.RegistryTimeout, time: time), time);
     }
 
-    /// <summary>Handles a request, unless the session of its user has ended.</summary>
+    /// <summary>Runs a handler after validating the request's host name and the user's session.</summary>
     public async Task RunAsync(HttpContext http, Func<DashboardServer, HttpContext, Task> handle)
     {
-        // The application can compare the name itself. Pages of other sites cannot send the session of a user.
+        // Guard against DNS rebinding. This isn't needed if the application restricts host names, or if the user is authenticated, since a
+        // rebinding site can't send the user's session.
         if (http.User.Identity?.IsAuthenticated != true && !HasRequiredName(http) && SiteCheck.HasForeignName(http.Request))
         {
             string name = http.Request.Host.Host;
@@ -80,7 +81,7 @@ internal sealed class DashboardServer
             return;
         }
 
-        // After this, the browser shows the page where users sign in.
+        // The challenge sends the browser back to the sign-in page.
         await http.ChallengeAsync(DashboardLogin.Scheme);
         await ApiResponse.WriteErrorAsync(
             http,
@@ -215,7 +216,7 @@ internal sealed class DashboardServer
         ShellRequest shell = ShellRequest.Read(http.Request.Query);
         await _streams.RunAsync(http, async stop =>
         {
-            // Browsers disconnect if the server selects none of their protocols.
+            // Browsers disconnect unless the server selects one of the requested subprotocols.
             string? protocol = http.WebSockets.WebSocketRequestedProtocols.Contains(ShellProtocol) ? ShellProtocol : null;
             using System.Net.WebSockets.WebSocket socket = await http.WebSockets.AcceptWebSocketAsync(protocol);
             DashboardLog.ShellOpened(_logger, DashboardAccess.NameOf(http.User.Identity), task);
@@ -225,7 +226,7 @@ internal sealed class DashboardServer
         });
     }
 
-    // The hosts "*" and "*:8080" accept all names.
+    // Wildcards such as "*" and "*:8080" match any host name, so they don't count.
     private static bool HasRequiredName(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>() is { Hosts: { Count: > 0 } hosts }
         && hosts.All(static host => new HostString(host).Host != "*");

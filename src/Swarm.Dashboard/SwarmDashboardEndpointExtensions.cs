@@ -16,29 +16,29 @@ using Swarm.Dashboard.Login;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds the dashboard of a cluster to a web application.</summary>
+/// <summary>Adds the cluster dashboard to a web application.</summary>
 public static class SwarmDashboardEndpointExtensions
 {
     private static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Adds a page that shows and controls a cluster. Name a policy for the users who can open it: with <c>RequireAuthorization</c>, or with
-    /// <see cref="SwarmDashboardOptions.ChangePolicy"/>. Without a policy or login links, it works only in the environment Development. Users who may
-    /// change the cluster can run any program on its nodes.
+    /// Maps a dashboard for monitoring and managing a cluster. Specify who can access it with a <c>RequireAuthorization</c> policy or
+    /// <see cref="SwarmDashboardOptions.ChangePolicy"/>. Without a policy or sign-in links, it works only in the Development environment.
+    /// Users who can modify the cluster can run arbitrary code on its nodes.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
-    /// <param name="path">The path of the page. Default: <c>/swarm</c>. Use an empty path for an application without other pages.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="path">The base path. The default is <c>/swarm</c>. Use an empty string if the application has no other pages.</param>
+    /// <param name="configure">An optional callback that configures the dashboard.</param>
     /// <returns>
-    /// Adds conventions to all endpoints of the page. <c>RequireAuthorization("POLICY")</c> allows only some users. <c>AllowAnonymous()</c>
-    /// allows everyone who can connect. Browsers must then use an IP address, a name without a dot, or a name of <c>RequireHost("NAME")</c>.
-    /// Otherwise, any web page could use the browser to reach the cluster.
+    /// A convention builder for all dashboard endpoints. Call <c>RequireAuthorization("POLICY")</c> to restrict access, or
+    /// <c>AllowAnonymous()</c> to admit anyone who can connect. To prevent DNS rebinding attacks, anonymous browsers must use an IP
+    /// address, a host name without a dot, or a name allowed by <c>RequireHost("NAME")</c>.
     /// </returns>
     /// <remarks>
-    /// The connection to the cluster is the <see cref="SwarmClient"/> in the services of the program. <c>AddSwarmNode</c> adds such a
-    /// client.
+    /// The dashboard connects to the cluster through the registered <see cref="SwarmClient"/>, such as the one added by
+    /// <c>AddSwarmNode</c>.
     /// </remarks>
-    /// <exception cref="InvalidOperationException">The services contain no <see cref="SwarmClient"/>.</exception>
+    /// <exception cref="InvalidOperationException">No <see cref="SwarmClient"/> is registered.</exception>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static IEndpointConventionBuilder MapSwarmDashboard(
         this IEndpointRouteBuilder endpoints,
@@ -63,7 +63,7 @@ public static class SwarmDashboardEndpointExtensions
         options.Validate();
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(DashboardServer).FullName!);
 
-        // The client of a node can be created only when the host starts.
+        // Resolve the client lazily, because a node's client isn't available until the host starts.
         TimeProvider time = services.GetService<TimeProvider>() ?? TimeProvider.System;
         LoadHistory load = services.GetService<LoadHistory>() ?? new LoadHistory();
         var server = new Lazy<DashboardServer>(() =>
@@ -83,10 +83,10 @@ public static class SwarmDashboardEndpointExtensions
         IEndpointConventionBuilder files = group.MapGet("/{**file}", (RequestDelegate)PageFiles.SendAsync);
         if (login is not null)
         {
-            // Browsers cannot send the session of a link when they open a page. The files contain nothing about the cluster.
+            // Browsers cannot attach the session header when navigating, and the static files contain no cluster data.
             files.AllowAnonymous();
 
-            // Other sites do not know the code of a link.
+            // The link's secret code already protects against cross-site requests.
             login.Map(group, new ApiHandler(logger, static _ => Task.FromResult(true)));
         }
 
@@ -95,7 +95,7 @@ public static class SwarmDashboardEndpointExtensions
 
     private static void MapApi(RouteGroupBuilder page, ApiHandler handler, Lazy<DashboardServer> server)
     {
-        // Scripts get a status instead of a redirect to the page where users sign in.
+        // Return status codes to API callers instead of redirecting them to the sign-in page.
         RouteGroupBuilder api = page.MapGroup("/api").DisableCookieRedirect();
         RequestDelegate Handle(Func<DashboardServer, HttpContext, Task> handle) =>
             handler.Create(http => server.Value.RunAsync(http, handle));
@@ -127,7 +127,7 @@ public static class SwarmDashboardEndpointExtensions
         api.MapPost("/actions/preview", Handle(static (s, http) => s.PreviewAsync(http)));
         api.MapPost("/actions", Handle(static (s, http) => s.ChangeAsync(http)));
 
-        // The application may not support WebSockets for its other endpoints.
+        // Use a separate pipeline, since the application may not have enabled WebSockets.
         IApplicationBuilder shell = ((IEndpointRouteBuilder)page).CreateApplicationBuilder();
         shell.UseWebSockets(new WebSocketOptions { KeepAliveInterval = KeepAliveInterval });
         shell.Run(Handle(static (s, http) => s.OpenShellAsync(http)));

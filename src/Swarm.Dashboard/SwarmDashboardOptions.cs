@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard;
 
-/// <summary>Options for the dashboard. Do not change them after the start of the host.</summary>
+/// <summary>Options for the dashboard. Do not modify them after the host has started.</summary>
 public sealed class SwarmDashboardOptions
 {
     internal const string TraceIdPlace = "{traceId}";
@@ -10,48 +10,48 @@ public sealed class SwarmDashboardOptions
     private const int MaxDays = 49;
 
     /// <summary>
-    /// Gets or sets the name of the authorization policy for changes and shells. Users who do not meet this policy can only read. Default:
-    /// null. Then everyone who can open the page can change the cluster.
+    /// Gets or sets the authorization policy required to modify the cluster and open shells. Other users have read-only access. The default
+    /// is null, which lets anyone with dashboard access make changes, unless they signed in with a read-only link.
     /// </summary>
     public string? ChangePolicy { get; set; }
 
     /// <summary>
-    /// Gets or sets the name of the authorization policy for the data of jobs: arguments, headers, results, and the messages of errors. Other
-    /// users see only the types and the stack traces of errors. Default: null, which means <see cref="ChangePolicy"/>.
+    /// Gets or sets the authorization policy required to view job arguments, headers, results and error messages. Other users see only
+    /// exception types and stack traces. If null (the default), <see cref="ChangePolicy"/> is used.
     /// </summary>
     public string? ArgumentsPolicy { get; set; }
 
     /// <summary>
-    /// Gets the names of the members of jobs and results, and of headers, whose values the dashboard shows to nobody. They apply at any depth,
-    /// and case is ignored. They do not change the messages of errors. Default: empty.
+    /// Gets the names of job members, result members and headers whose values are hidden from all users. Names match case-insensitively at
+    /// any depth. Error messages are not redacted. Empty by default.
     /// </summary>
     public ICollection<string> HiddenMembers { get; } = [];
 
     /// <summary>
-    /// Gets or sets the address of a trace, such as <c>https://jaeger.example/trace/{traceId}</c>. Each attempt with a trace then has a link.
-    /// Default: null.
+    /// Gets or sets the URL template used to link attempts to their traces, such as <c>https://jaeger.example/trace/{traceId}</c>. The
+    /// default is null.
     /// </summary>
     public string? TraceUrl { get; set; }
 
     /// <summary>
-    /// Gets or sets the maximum number of open streams of all users. A page needs one, and one more for each log or shell that it shows. At
-    /// least 1. Default: 200.
+    /// Gets or sets the maximum number of open streams across all users. Each browser tab uses one, plus one per open log or shell. Must be
+    /// at least 1. The default is 200.
     /// </summary>
     public int MaxStreams { get; set; } = 200;
 
     /// <summary>
-    /// Gets or sets the maximum time of a stream. After it, the page connects again, and the permissions of the user are checked again. A
-    /// shell ends. More than zero, and at most 49 days. Default: 1 hour.
+    /// Gets or sets the maximum lifetime of a stream. When it elapses, shells are closed, and other streams reconnect and are reauthorized.
+    /// Must be positive and at most 49 days. The default is 1 hour.
     /// </summary>
     public TimeSpan MaxStreamTime { get; set; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// Gets or sets how long the dashboard waits for the registry of a new image. Without a response, each node gets the image itself. More
-    /// than zero, and at most 49 days. Default: 5 seconds.
+    /// Gets or sets how long to wait for a registry to resolve a new image. On timeout, each node resolves the image itself. Must be
+    /// positive and at most 49 days. The default is 5 seconds.
     /// </summary>
     public TimeSpan RegistryTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {

@@ -4,20 +4,20 @@ using Swarm.Dashboard.Login;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the sign-in with links to a web application.</summary>
+/// <summary>Adds link-based dashboard sign-in to a web application.</summary>
 public static class SwarmDashboardServiceCollectionExtensions
 {
     private static readonly TimeSpan SessionTime = TimeSpan.FromHours(12);
 
     /// <summary>
-    /// Lets people sign in to the dashboard with links, for applications without users of their own. Also call
-    /// <c>app.MapSwarmDashboard()</c>, and create links with <see cref="SwarmDashboardLinks.Create(bool)"/>.
+    /// Enables dashboard sign-in links for applications that have no user accounts. Use it with <c>app.MapSwarmDashboard()</c>, and create
+    /// links with <see cref="SwarmDashboardLinks.Create(bool)"/>.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
+    /// <param name="services">The service collection.</param>
     /// <remarks>
-    /// This replaces the default authentication of the application. A session lasts 12 hours. The options of the dashboard must not contain
-    /// another policy for changes. The session is not a cookie, because browsers send cookies to all ports of a machine. Only the page of
-    /// the dashboard can read the session, and sends it in a header.
+    /// This replaces the application's default authentication scheme. Do not combine it with a custom <c>ChangePolicy</c>. Sessions last 12
+    /// hours. The session token is readable only by the dashboard and is sent in a header, because browsers would send a cookie to every
+    /// port on the host.
     /// </remarks>
     public static IServiceCollection AddSwarmDashboardLogin(this IServiceCollection services, SwarmDashboardLinks links)
     {
@@ -29,7 +29,7 @@ public static class SwarmDashboardServiceCollectionExtensions
             .AddAuthentication(DashboardLogin.Scheme)
             .AddBearerToken(DashboardLogin.Scheme, static session =>
             {
-                // No endpoint accepts the second token, which this handler always creates.
+                // The handler always issues a refresh token, but no endpoint accepts it.
                 session.BearerTokenExpiration = session.RefreshTokenExpiration = SessionTime;
                 session.Events.OnMessageReceived = static context =>
                 {

@@ -5,11 +5,13 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Offers the locks of the cluster to libraries that use the package DistributedLock.</summary>
+/// <summary>Exposes cluster locks to libraries that use the DistributedLock package.</summary>
 public static class SwarmBuilderDistributedLockExtensions
 {
-    /// <summary>Adds <see cref="IDistributedLockProvider"/>. Its locks are those of <c>IClusterLocks</c> with the same names.</summary>
-    /// <remarks>Without a leader, an acquisition throws a <c>SwarmException</c> (Unavailable) after 10 seconds.</remarks>
+    /// <summary>
+    /// Registers an <see cref="IDistributedLockProvider"/> backed by <c>IClusterLocks</c>. A given name refers to the same lock in both.
+    /// </summary>
+    /// <remarks>If the cluster has no leader, acquiring a lock throws <c>SwarmException</c> (Unavailable) after 10 seconds.</remarks>
     public static ISwarmBuilder AddDistributedLockProvider(this ISwarmBuilder builder)
     {
         builder.AddLocks().Services.AddSingleton<IDistributedLockProvider, SwarmLockProvider>();

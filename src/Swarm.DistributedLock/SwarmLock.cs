@@ -78,7 +78,7 @@ internal sealed partial class SwarmLock(string name, IClusterLocks locks, ILogge
     {
         private volatile bool _isDisposed;
 
-        // Libraries can rely on this, because the other providers do it.
+        // Other providers release abandoned handles on finalization, so libraries may rely on it.
         ~Handle()
         {
             Task.Run(async () =>

@@ -14,7 +14,7 @@ internal sealed class SwarmLockProvider(IClusterLocks locks, ILogger<SwarmLockPr
     {
         ArgumentNullException.ThrowIfNull(name);
 
-        // The interface allows any text.
+        // The interface allows arbitrary names, so hash any that aren't valid keys.
         string safeName = ClaimIds.IsValidKey(name)
             ? name
             : Convert.ToHexStringLower(SHA256.HashData(MemoryMarshal.AsBytes(name.AsSpan())));

@@ -15,62 +15,62 @@ using Swarm.Store;
 namespace Swarm.EngineApi;
 
 /// <summary>
-/// Connects the routes with the cluster. Only a manager can read and change it. Other nodes return Docker's error for their state.
-/// Thread-safe.
+/// Gives route handlers access to the cluster. Only managers can read or modify it; other nodes return the Docker error that matches their
+/// state. Thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>All calls of the control API use <see cref="Client"/>, which passes objects, not bytes. Such a call copies its request, so no stored
-/// object can change. It also checks the size of the request, and reaches the leader. The requests are safe as <see cref="DirectRequests"/>:
-/// their texts and bytes come from stored objects, or were decoded from HTTP and JSON.</para>
-/// <para>Reads use the stored objects of this manager without a copy, because waiting clients request large lists five times per second. They
-/// use the control API only for what it computes or hides: statuses, and the cluster without its keys.</para>
+/// <para>Control API calls go through <see cref="Client"/>, which skips serialization but clones each request to protect stored objects,
+/// checks its size and routes it to the leader. The requests are safe to treat as <see cref="DirectRequests"/> because their strings and
+/// bytes come from stored objects or were decoded from HTTP and JSON.</para>
+/// <para>Reads use this manager's stored objects without copying, because clients poll large lists five times per second. They use the
+/// control API only for computed or redacted data: statuses, and the cluster object without its keys.</para>
 /// </remarks>
 internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 {
-    /// <summary>Gets the node. It also creates, joins, unlocks and leaves clusters.</summary>
+    /// <summary>Gets the local node, which is also used to create, join, unlock and leave clusters.</summary>
     public SwarmNode Node => node;
 
-    /// <summary>Gets the client for all calls. It does not check that this node is a manager, so routes use <see cref="GetClient"/>.</summary>
+    /// <summary>Gets the underlying client. Routes should use <see cref="GetClient"/>, which checks that this node is a manager.</summary>
     public SwarmClient Client { get; } = new(new CallOrigin("Docker API").AddTo(node.Client.Invoker).Intercept(new DirectRequests()), time);
 
     /// <summary>Gets whether this node can read and change the cluster.</summary>
     public bool IsManager => NodeStates.FindProblem(node.Status) is null;
 
     /// <summary>
-    /// Gets the control API. Use it for changes, because each request contains the version that the client read. Do not convert its errors.
+    /// Gets the raw control API client. Use it for writes, which must carry the object version that the caller read. Let its errors
+    /// propagate unchanged.
     /// </summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public Control.ControlClient Control => RequireManager(field ??= new(Client.Invoker));
 
-    /// <summary>Gets the manager part of this node.</summary>
+    /// <summary>Gets this node's manager.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public SwarmManager Manager => RequireManager(node).Manager ?? throw EngineApiException.Unavailable(NodeStates.Starting);
 
-    /// <summary>Gets a client for everything that is not in the stored state, and for changes that need several calls.</summary>
+    /// <summary>Gets a client for data outside the store and for changes that take several calls.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public SwarmClient GetClient(EngineRequest request) =>
         request.AcceptsEarlierState
             ? RequireManager(Client).AcceptEarlierState(noLeaderSince => request.MarkEarlierState(time.GetUtcNow() - noLeaderSince))
             : RequireManager(Client);
 
-    /// <summary>
-    /// Reads the state of the cluster. It includes all changes that a manager acknowledged before, except if the client accepts an earlier
-    /// state.
-    /// </summary>
+    /// <summary>Reads the cluster state, including all previously acknowledged writes unless the caller accepts stale reads.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public async Task<StoreView> ReadAsync(EngineRequest request)
     {
         SwarmManager manager = Manager;
         if (request.AcceptsEarlierState)
         {
-            // This call waits for an election. If there is still no leader, it marks the response, or fails if this manager has no state.
+            // This call waits for an election. If no leader emerges, it marks the response as stale, or fails if this manager has no state.
             await GetClient(request).Clusters.ListAsync(cancellationToken: request.Aborted);
         }
 
         return request.HasEarlierState ? manager.Writer.Committed : await manager.ReadAsync(request.Aborted);
     }
 
-    /// <summary>Reads the state of the cluster. Null on workers, and if the cluster has no leader. Users can then still use their engine.</summary>
+    /// <summary>
+    /// Reads the cluster state, or returns null on a worker or when there is no leader so that the local engine remains usable.
+    /// </summary>
     public async Task<StoreView?> TryReadAsync(EngineRequest request)
     {
         try
@@ -83,12 +83,12 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
         }
     }
 
-    /// <summary>Finds the object that the part <c>id</c> of the path names.</summary>
-    /// <exception cref="EngineApiException">This node is not a manager, or the path does not name exactly one object.</exception>
+    /// <summary>Finds the object identified by the <c>id</c> route value.</summary>
+    /// <exception cref="EngineApiException">This node is not a manager, or the route value does not match exactly one object.</exception>
     public async Task<T> FindAsync<T>(EngineRequest request, string kind)
         where T : class, IStoreObject => ClusterObjects.Find<T>(await ReadAsync(request), kind, request.Path("id"));
 
-    /// <summary>Gets a function that adds the status of managers to nodes. It is not part of the stored state.</summary>
+    /// <summary>Gets a function that fills in a node's manager status, which is not kept in the store.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public async Task<Func<Node, Node>> GetStatusesAsync(EngineRequest request)
     {
@@ -107,7 +107,7 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
         {
             Node current = statuses.TryGetValue(stored.Id, out ManagerStatus? status) ? stored.WithManagerStatus(status) : stored;
 
-            // The docker command does not show the headers of an earlier state, but it shows this.
+            // The docker CLI doesn't show the stale-read headers, so signal staleness by reporting the node's status as unknown.
             return request.HasEarlierState ? current.WithStatus(new NodeStatus { Addr = stored.Status?.Addr ?? "" }) : current;
         };
     }

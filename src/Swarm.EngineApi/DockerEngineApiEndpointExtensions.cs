@@ -19,16 +19,16 @@ using Swarm.EngineApi.Volumes;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds the endpoints of Docker's Engine API to a web application.</summary>
+/// <summary>Adds Docker Engine API endpoints to a web application.</summary>
 public static class DockerEngineApiEndpointExtensions
 {
     /// <summary>
-    /// Adds the endpoints of Docker's Engine API. They accept all paths for which the application has no other endpoint. Each client can
-    /// run any program as root, so allow only clients that may do this.
+    /// Maps the Docker Engine API, including a catch-all for paths that the application does not handle. Any client can run arbitrary code
+    /// as root, so restrict access to trusted clients.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
-    /// <returns>Adds conventions to all endpoints of the API, for example <c>RequireAuthorization()</c>.</returns>
-    /// <exception cref="InvalidOperationException">The call of <c>services.AddDockerEngineApi()</c> is missing.</exception>
+    /// <returns>A builder for applying conventions, such as <c>RequireAuthorization()</c>, to all API endpoints.</returns>
+    /// <exception cref="InvalidOperationException"><c>services.AddDockerEngineApi()</c> has not been called.</exception>
     public static IEndpointConventionBuilder MapDockerEngineApi(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);

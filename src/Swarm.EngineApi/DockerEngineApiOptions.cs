@@ -3,39 +3,37 @@ using Swarm.Core;
 
 namespace Swarm.EngineApi;
 
-/// <summary>Options for Docker's Engine API. Do not change them after the start of the host.</summary>
+/// <summary>Options for the Docker Engine API. Do not modify them after the host has started.</summary>
 public sealed class DockerEngineApiOptions
 {
     /// <summary>
-    /// Gets or sets the address of the node's Docker Engine. It receives all requests that do not belong to the cluster, for example for
-    /// containers and images.
+    /// Gets or sets the address of the node's Docker Engine, to which non-cluster requests, such as those for containers and images, are
+    /// forwarded.
     /// </summary>
     /// <value>
-    /// <c>unix:///path</c>, <c>tcp://host:port</c>, <c>http://host:port</c> or <c>https://host:port</c>. Default:
-    /// <c>unix:///var/run/docker.sock</c>. Null: the node has no engine, and these requests get an error. Use the address of the node's
-    /// Docker executor. The variables DOCKER_TLS_VERIFY and DOCKER_CERT_PATH also have the same meaning as for the executor.
+    /// <c>unix:///path</c>, <c>tcp://host:port</c>, <c>http://host:port</c> or <c>https://host:port</c>. The default is
+    /// <c>unix:///var/run/docker.sock</c>. If null, the node has no engine and those requests fail. Use the same address as the node's
+    /// Docker executor. The DOCKER_TLS_VERIFY and DOCKER_CERT_PATH environment variables apply just as they do for the executor.
     /// </value>
     public Uri? Engine { get; set; } = new("unix:///var/run/docker.sock");
 
     /// <summary>
-    /// Gets or sets the address on which this node listens as a manager, if the user of <c>docker swarm init</c> or <c>docker swarm join</c>
-    /// selects none with <c>--listen-addr</c>.
+    /// Gets or sets the manager listen address to use when <c>docker swarm init</c> or <c>docker swarm join</c> is run without
+    /// <c>--listen-addr</c>.
     /// </summary>
-    /// <value>IP:PORT. Default: empty. Then it listens on the default of the <c>docker</c> command, 0.0.0.0:2377.</value>
+    /// <value>An IP:PORT address. If empty (the default), the <c>docker</c> CLI's default of 0.0.0.0:2377 is used.</value>
     public string ManagerListenAddress { get; set; } = "";
 
-    /// <summary>
-    /// Gets or sets the maximum size of a JSON body in bytes. It does not apply to forwarded requests, for example with images.
-    /// </summary>
-    /// <value>Default: 4 MiB. At least 1.</value>
+    /// <summary>Gets or sets the maximum JSON body size in bytes. Does not apply to forwarded requests, such as image uploads.</summary>
+    /// <value>The default is 4 MiB. Must be at least 1.</value>
     public int MaxBodyBytes { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>
-    /// Gets or sets the group of users that can connect to the unix sockets of the web server. Each of them can run any program as root.
+    /// Gets or sets the group allowed to connect to the web server's Unix sockets. Its members can run arbitrary code as root.
     /// </summary>
-    /// <value>Default: empty. Then only the owner of the process and root can connect.</value>
+    /// <value>If empty (the default), only the process owner and root can connect.</value>
     public string SocketGroup { get; set; } = "";
 
-    /// <summary>Gets or sets how long a request to join a cluster waits. After that, the node continues to join.</summary>
+    /// <summary>Gets or sets how long a join request waits before leaving the join to continue in the background.</summary>
     internal TimeSpan JoinTimeout { get; set; } = TimeSpan.FromSeconds(20);
 }

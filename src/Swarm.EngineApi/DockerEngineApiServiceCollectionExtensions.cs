@@ -14,15 +14,15 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds Docker's Engine API to an application.</summary>
+/// <summary>Adds the Docker Engine API to an application.</summary>
 public static class DockerEngineApiServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds the services of Docker's Engine API. Also call <c>AddSwarmNode</c>, and <c>app.MapDockerEngineApi()</c>. Only the owner of the
-    /// process and the <see cref="DockerEngineApiOptions.SocketGroup"/> can connect to the unix sockets of the web server.
+    /// Registers the Docker Engine API services. Use it with <c>AddSwarmNode</c> and <c>app.MapDockerEngineApi()</c>. The web server's Unix
+    /// sockets are restricted to the process owner and <see cref="DockerEngineApiOptions.SocketGroup"/>.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="services">The service collection.</param>
+    /// <param name="configure">An optional callback that configures the API.</param>
     public static IServiceCollection AddDockerEngineApi(this IServiceCollection services, Action<DockerEngineApiOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -16,7 +16,7 @@ using Swarm.EngineApi.Volumes;
 
 namespace Swarm.EngineApi;
 
-/// <summary>The bodies of all requests and responses. Their parts need no line here.</summary>
+/// <summary>The JSON serializer context for request and response bodies. Only top-level types need to be listed.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
 [JsonSerializable(typeof(string))]
 [JsonSerializable(typeof(List<JsonElement>))]
@@ -47,7 +47,7 @@ namespace Swarm.EngineApi;
 [JsonSerializable(typeof(DockerEvent))]
 internal sealed partial class DockerJson : JsonSerializerContext;
 
-/// <summary>The names that Docker's error texts use for the bodies of requests.</summary>
+/// <summary>Maps request types to the Go type names that appear in Docker's error messages.</summary>
 internal static class GoTypeNames
 {
     public static string Get(Type message) =>

@@ -3,9 +3,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>An error response. Clients compare the text, so it must be exactly Docker's text.</summary>
+/// <summary>An error response. Clients match on the message, so it must be identical to Docker's.</summary>
 /// <param name="status">The HTTP status.</param>
-/// <param name="message">The text that the client shows.</param>
+/// <param name="message">The message that the client displays.</param>
 internal sealed class EngineApiException(int status, string message) : Exception(message)
 {
     /// <summary>Gets the HTTP status.</summary>
@@ -15,21 +15,21 @@ internal sealed class EngineApiException(int status, string message) : Exception
     public static EngineApiException BadRequest(string message) => new(StatusCodes.Status400BadRequest, message);
 
     /// <summary>Creates the error for a reference to an object that does not exist.</summary>
-    /// <param name="kind">The kind of the object, for example <c>service</c>.</param>
-    /// <param name="reference">The id or name from the client.</param>
+    /// <param name="kind">The object kind, such as <c>service</c>.</param>
+    /// <param name="reference">The ID or name supplied by the client.</param>
     public static EngineApiException NotFound(string kind, string reference) => NotFound($"{kind} {reference} not found");
 
-    /// <summary>Creates the error for a path that does not exist, or that does not accept the method of the request.</summary>
+    /// <summary>Creates the error for an unknown path or unsupported HTTP method.</summary>
     public static EngineApiException NoRoute() => NotFound("page not found");
 
     /// <summary>Creates the error for a reference that matches several objects.</summary>
-    /// <param name="kind">The kind of the objects, for example <c>service</c>.</param>
-    /// <param name="reference">The id or name from the client.</param>
-    /// <param name="matches">The number of objects.</param>
+    /// <param name="kind">The object kind, such as <c>service</c>.</param>
+    /// <param name="reference">The ID or name supplied by the client.</param>
+    /// <param name="matches">The number of matching objects.</param>
     public static EngineApiException Ambiguous(string kind, string reference, int matches) =>
         BadRequest($"{kind} {reference} is ambiguous ({matches} matches found)");
 
-    /// <summary>Creates an error with status 503: this node cannot do it in its current state.</summary>
+    /// <summary>Creates a 503 error for a request that the node cannot serve in its current state.</summary>
     public static EngineApiException Unavailable(string message) => new(StatusCodes.Status503ServiceUnavailable, message);
 
     /// <summary>Creates an error with status 403.</summary>
@@ -41,6 +41,6 @@ internal sealed class EngineApiException(int status, string message) : Exception
     /// <summary>Creates an error with status 409.</summary>
     public static EngineApiException Conflict(string message) => new(StatusCodes.Status409Conflict, message);
 
-    /// <summary>Creates an error with status 500. Docker also returns this status for many errors of the client.</summary>
+    /// <summary>Creates an error with status 500, which Docker also uses for many client errors.</summary>
     public static EngineApiException ServerError(string message) => new(StatusCodes.Status500InternalServerError, message);
 }

@@ -4,8 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.EngineApi;
 
 /// <summary>
-/// All log messages of this package. Other programs can depend on the ids and names of these events. Add new events, but do not change
-/// existing ones.
+/// Log messages for this package. Consumers may depend on the event IDs and names, so add new events rather than changing existing ones.
 /// </summary>
 internal static partial class EngineApiLog
 {

@@ -8,7 +8,9 @@ using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore;
 
-/// <summary>Enqueues jobs atomically with a <see cref="DbContext"/>'s changes. Get it from dependency injection. Thread-safe.</summary>
+/// <summary>
+/// Enqueues jobs atomically with a <see cref="DbContext"/>'s changes. Resolve it from dependency injection. This class is thread-safe.
+/// </summary>
 public abstract class JobOutbox
 {
     /// <summary>

@@ -10,18 +10,20 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds an outbox, with which jobs are enqueued in the transaction of a database.</summary>
+/// <summary>Extension methods for setting up an outbox that enqueues jobs as part of a database transaction.</summary>
 public static class JobOutboxExtensions
 {
     private const int UnlimitedLength = -1;
 
     /// <summary>
-    /// Adds <see cref="JobOutbox"/>, and leader-only work that moves the committed jobs of a context to the cluster. Also adds a health check,
-    /// which is degraded while jobs cannot leave the outbox.
+    /// Registers <see cref="JobOutbox"/> and a leader-only relay that moves a context's committed jobs to the cluster. Also adds a health
+    /// check that reports degraded while jobs are stuck in the outbox.
     /// </summary>
-    /// <typeparam name="TContext">The context. It, or its factory, must be resolvable from a scope outside a request.</typeparam>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <exception cref="ArgumentException">An option is out of its range, or this context already has an outbox.</exception>
+    /// <typeparam name="TContext">
+    /// The context type. The context or its factory must be resolvable from a scope outside a request.
+    /// </typeparam>
+    /// <param name="configure">An optional delegate that configures the outbox.</param>
+    /// <exception cref="ArgumentException">An option is out of range, or the context already has an outbox.</exception>
     public static ISwarmBuilder AddJobOutbox<TContext>(this ISwarmBuilder builder, Action<JobOutboxOptions>? configure = null)
         where TContext : DbContext
     {
@@ -46,10 +48,10 @@ public static class JobOutboxExtensions
         return builder;
     }
 
-    /// <summary>Adds the table of the outbox to a model. Then add a migration.</summary>
-    /// <param name="model">The builder of the model.</param>
-    /// <param name="table">The name of the table. Default: <c>swarm_job_outbox</c>.</param>
-    /// <param name="schema">Its schema. Default: that of the model.</param>
+    /// <summary>Adds the outbox table to a model. Add a migration afterward to create the table.</summary>
+    /// <param name="model">The model builder.</param>
+    /// <param name="table">The table name. The default is <c>swarm_job_outbox</c>.</param>
+    /// <param name="schema">The table's schema, or null to use the model's default schema.</param>
     public static ModelBuilder AddJobOutbox(this ModelBuilder model, string table = "swarm_job_outbox", string? schema = null)
     {
         ArgumentNullException.ThrowIfNull(model);

@@ -5,7 +5,7 @@ namespace Swarm.EntityFrameworkCore;
 public sealed class JobOutboxOptions
 {
     /// <summary>Gets or sets how often the relay polls an empty outbox, and how often it lists the tenants.</summary>
-    /// <value>Default: 1 s. From 10 ms to 1 hour.</value>
+    /// <value>Between 10 milliseconds and 1 hour. The default is 1 second.</value>
     public TimeSpan PollInterval { get; set; } = TimeSpan.FromSeconds(1);
 
     internal Func<IServiceProvider, CancellationToken, Task<IEnumerable<string>>>? ListTenants { get; private set; }

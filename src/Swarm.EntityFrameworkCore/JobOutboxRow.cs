@@ -33,7 +33,7 @@ public class JobOutboxRow : INotifyPropertyChanging, INotifyPropertyChanged
     /// <summary>Gets or sets the name of the job kind.</summary>
     public virtual string Kind { get; set; } = "";
 
-    /// <summary>Gets or sets the key part of the job id.</summary>
+    /// <summary>Gets or sets the key part of the job ID.</summary>
     public virtual string JobKey { get; set; } = "";
 
     /// <summary>Gets or sets the job's arguments, as JSON.</summary>

@@ -24,7 +24,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
     private string? _rejection;
     private int _maxErrorLength;
 
-    // Row id watermarks give each rejected row one to two grace periods, without any per-row state.
+    // Row ID watermarks give each rejected row one to two grace periods, without any per-row state.
     private long? _graceStart;
     private long _maxRejectedId;
     private long _maxAgingId;
@@ -113,7 +113,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
             }
             catch (Exception)
             {
-                // It is thrown below, after all calls have ended.
+                // Rethrown below, once all calls have completed.
             }
         }
 
@@ -135,7 +135,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
         }
     }
 
-    // Returns the reason if the cluster does not want this job. It throws if the cluster does not respond.
+    // Returns the reason if the cluster rejects the job. Throws if the cluster is unreachable.
     private async Task<string?> SendAsync(JobOutboxRow row, bool isOverdue, CancellationToken stop)
     {
         try

@@ -6,7 +6,9 @@ using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore;
 
-/// <summary>Polls the outboxes of a context type. Each tenant has its own loop, so a slow or broken database delays no other.</summary>
+/// <summary>
+/// Polls the outboxes for a context type. Each tenant has its own loop, so a slow or failing database doesn't delay the others.
+/// </summary>
 internal sealed class OutboxRelay<TContext>(
     IEnumerable<OutboxState> states,
     IEnumerable<OutboxDatabases> databases,
@@ -24,7 +26,8 @@ internal sealed class OutboxRelay<TContext>(
 
     public override Task? ExecuteTask => _work;
 
-    // The base class would move to the thread pool, where a simulation cannot follow. Leader-only work stops by the token of its start.
+    // The base class would switch to the thread pool, which simulations can't control. Leader-only services are stopped through the token
+    // passed to StartAsync.
     public override Task StartAsync(CancellationToken cancellationToken)
     {
         _work = ExecuteAsync(cancellationToken);
@@ -127,7 +130,7 @@ internal sealed class OutboxRelay<TContext>(
     private readonly record struct PollResult(bool HasMore, string? Problem);
 }
 
-/// <summary>Log messages of the outbox. Event ids and names are part of the public contract.</summary>
+/// <summary>Outbox log messages. Event IDs and names are part of the public contract.</summary>
 internal static partial class OutboxLog
 {
     [LoggerMessage(EventId = 1401, Level = LogLevel.Warning, Message = "{Problem}")]

@@ -10,7 +10,7 @@ internal sealed class OutboxState(Type contextType) : IHealthCheck
 
     public Type Context => contextType;
 
-    /// <summary>Gets why jobs are stuck. Null if none are, or if another host runs the relay.</summary>
+    /// <summary>Gets the reason jobs are stuck, or null if none are or the relay is running on another host.</summary>
     public string? Problem
     {
         get
@@ -23,7 +23,7 @@ internal sealed class OutboxState(Type contextType) : IHealthCheck
         }
     }
 
-    /// <summary>Sets or clears the problem of one outbox, and returns whether it changed.</summary>
+    /// <summary>Sets or clears an outbox's problem and returns whether it changed.</summary>
     public bool SetProblem(string outbox, string? problem)
     {
         lock (_problems)

@@ -83,7 +83,7 @@ internal sealed class PendingOutboxRows(DbContext context, ILogger logger)
         saved.ForEach(static pending => pending.Observer.OnSaved(pending.Row.ToJob()));
     }
 
-    // A database can reuse the id of a rolled-back row, which would collide with that row if it were still tracked.
+    // A database can reuse the ID of a rolled-back row, which would collide with that row if it were still tracked.
     private void ForgetSavedRows()
     {
         foreach (RowGroup group in _groups)

@@ -5,8 +5,8 @@ using ZiggyCreatures.Caching.Fusion.Locking;
 namespace Swarm.FusionCache;
 
 /// <summary>
-/// The locks that FusionCache holds while a factory runs. They are the only sign by which a backplane can tell the value of a factory from a
-/// change. Thread-safe.
+/// The locks that FusionCache holds while a factory runs. Observing them is the only way for the backplane to tell a factory result from an
+/// explicit write. This class is thread-safe.
 /// </summary>
 internal sealed class FactoryLocks : IFusionCacheMemoryLocker
 {
@@ -15,16 +15,20 @@ internal sealed class FactoryLocks : IFusionCacheMemoryLocker
     // FusionCache releases the lock and then publishes, in the same asynchronous flow.
     private readonly AsyncLocal<(string Key, long Ticks)?> _released = new();
 
-    // After a timeout of the lock, FusionCache runs the factory without it. Keys share these times of their last changes.
+    // Last-change timestamps, bucketed by key hash. Needed because FusionCache runs the factory without the lock after a lock timeout.
     private readonly long[] _changedAt = new long[4096];
 
-    /// <summary>Gets or sets the action that removes the value of a factory, if its key has changed while it ran.</summary>
+    /// <summary>Gets or sets the callback that evicts a factory's result if its key changed while the factory was running.</summary>
     public Action<string> RemoveOutdated { get; set; } = static _ => { };
 
-    /// <summary>Checks whether the entry that the caller publishes is from a factory. A later change has a later time.</summary>
+    /// <summary>
+    /// Determines whether the entry being published came from a factory. A subsequent write has a timestamp after the lock's release.
+    /// </summary>
     public bool IsFromFactory(string key, long ticks) => _released.Value is { } released && released.Key == key && ticks < released.Ticks;
 
-    /// <summary>Checks whether a key may have changed after a time. The entry of a factory has the time of its start.</summary>
+    /// <summary>
+    /// Determines whether a key may have changed since the given time. Factory entries are stamped with the factory's start time.
+    /// </summary>
     public bool MayHaveChanged(string key, long ticks) => Volatile.Read(ref _changedAt[GetSlot(key)]) > ticks;
 
     public void OnChanged(string key, long ticks)
@@ -108,7 +112,7 @@ internal sealed class FactoryLocks : IFusionCacheMemoryLocker
 
     public void Dispose()
     {
-        // The semaphores have no handles.
+        // Nothing to dispose: the semaphores never allocate wait handles.
     }
 
 #pragma warning disable RS0030 // The slots stay in this process.

@@ -5,8 +5,8 @@ using ZiggyCreatures.Caching.Fusion.Backplane;
 
 namespace Swarm.FusionCache;
 
-/// <summary>The backplane of one cache. Thread-safe.</summary>
-/// <remarks>With a distributed cache, the hosts share their values and the times of these. Then each message passes as it is.</remarks>
+/// <summary>A thread-safe backplane for a single cache.</summary>
+/// <remarks>With a distributed cache, hosts share values and timestamps, so all messages are passed through unchanged.</remarks>
 internal sealed class SwarmBackplane(IFusionCache cache, IClusterBroadcast broadcast, FactoryLocks locks, FusionCacheEntryOptions ofTags)
     : IFusionCacheBackplane
 {
@@ -52,7 +52,8 @@ internal sealed class SwarmBackplane(IFusionCache cache, IClusterBroadcast broad
             locks.RemoveOutdated(message.CacheKey!);
         }
 
-        // Otherwise the hosts would remove each other's values for ever, and each read would call the factory.
+        // Without a distributed cache, don't broadcast factory results. Hosts would keep evicting each other's values, and every read would
+        // call the factory.
         if (cache.HasDistributedCache || !isFromFactory)
         {
             locks.OnChanged(message.CacheKey!, message.Timestamp);
@@ -76,7 +77,7 @@ internal sealed class SwarmBackplane(IFusionCache cache, IClusterBroadcast broad
             return Task.CompletedTask;
         }
 
-        // FusionCache keeps an entry that seems newer than the change. The clock of the sender can be behind.
+        // FusionCache ignores changes that look older than its entry, and the sender's clock may be behind ours.
         message.Timestamp = cache.HasDistributedCache ? message.Timestamp : Now;
         locks.OnChanged(message.CacheKey!, Now);
         return options.IncomingMessageHandlerAsync!(message).AsTask();

@@ -7,15 +7,15 @@ using ZiggyCreatures.Caching.Fusion;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Connects the caches of all hosts.</summary>
+/// <summary>Extension methods for keeping FusionCache in sync across hosts.</summary>
 public static class SwarmFusionCacheBuilderExtensions
 {
     /// <summary>
-    /// Tells the other hosts of each set, removal and expiry, so that they drop their copies. A value from a factory is no change. A host that
-    /// may have missed one lets all its entries expire. The application must also call <c>AddSwarmNode</c>.
+    /// Adds a backplane that invalidates other hosts' copies when an entry is set, removed or expired. Factory results don't count as
+    /// changes. A host that may have missed a notification expires all of its entries. Requires <c>AddSwarmNode</c>.
     /// </summary>
-    /// <param name="builder">The result of <c>AddFusionCache</c>.</param>
-    /// <remarks>With <c>DisableTagging</c>, or with a memory locker of your own, the creation of the cache throws.</remarks>
+    /// <param name="builder">The builder returned by <c>AddFusionCache</c>.</param>
+    /// <remarks>Creating the cache throws if <c>DisableTagging</c> is set or a custom memory locker is configured.</remarks>
     public static IFusionCacheBuilder WithSwarmBackplane(this IFusionCacheBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -27,10 +27,10 @@ public static class SwarmFusionCacheBuilderExtensions
         return builder
             .WithOptions(options =>
             {
-                // Without a distributed cache, it advises to turn the notifications off.
+                // The advisor would recommend disabling notifications when there is no distributed cache.
                 options.EnableBestPracticesAdvisor = false;
 
-                // Otherwise the cache could hold values before it hears of changes. The subscription waits for nothing.
+                // Subscribe before anything is cached, so that no invalidation is missed. Subscribing doesn't block.
                 options.WaitForInitialBackplaneSubscribe = true;
                 used = options;
             })

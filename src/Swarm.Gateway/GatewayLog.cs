@@ -3,10 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Gateway;
 
-/// <summary>
-/// All log messages of this package. Other programs can depend on the ids and names of these events. Add new events, but do not change
-/// existing ones.
-/// </summary>
+/// <summary>The package's log messages. External tools may depend on the event IDs and names, so don't change existing events.</summary>
 internal static partial class GatewayLog
 {
     [LoggerMessage(EventId = 1101, Level = LogLevel.Warning, Message = "{Problem}")]

@@ -8,7 +8,9 @@ public sealed class SandboxProxyOptions
         "Content-Disposition Content-Encoding Content-Language Content-Length Content-Range Content-Type "
         + "Sec-WebSocket-Extensions Sec-WebSocket-Protocol Sec-WebSocket-Version";
 
-    /// <summary>Gets the request headers that reach the sandbox. Default: standard headers that carry no credentials.</summary>
+    /// <summary>
+    /// Gets the request headers that are forwarded to the sandbox. Defaults to the standard headers that carry no credentials.
+    /// </summary>
     /// <remarks>
     /// The proxy always rewrites <c>Cookie</c> and <c>X-Forwarded-For</c>, <c>-Host</c>, <c>-Proto</c> and <c>-Prefix</c>.
     /// Add <c>Service-Worker</c> to let the sandbox install service workers.
@@ -20,7 +22,9 @@ public sealed class SandboxProxyOptions
                 + "Sec-WebSocket-Key User-Agent X-Requested-With"
         );
 
-    /// <summary>Gets the response headers that reach the client. Default: standard headers that affect only that response.</summary>
+    /// <summary>
+    /// Gets the response headers that are forwarded to the client. Defaults to the standard headers that affect only that response.
+    /// </summary>
     /// <remarks>The proxy always rewrites <c>Set-Cookie</c> and <c>Location</c>.</remarks>
     public ISet<string> ResponseHeaders { get; } =
         CreateHeaders(
@@ -29,8 +33,8 @@ public sealed class SandboxProxyOptions
         );
 
     /// <summary>
-    /// Gets the other origins, such as <c>https://example.com</c>, whose pages may open WebSockets and send requests. Reading an HTTP
-    /// response also requires a CORS policy. Default: none.
+    /// Gets the other origins, such as <c>https://example.com</c>, whose pages may open WebSockets and send requests. Empty by default.
+    /// Reading an HTTP response also requires a CORS policy.
     /// </summary>
     public ISet<string> AllowedOrigins { get; } = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
 

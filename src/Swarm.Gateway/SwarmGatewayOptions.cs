@@ -6,51 +6,53 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Gateway;
 
-/// <summary>Options for a gateway. Do not change them after the start of the host. <see cref="GatewayLabels"/> has the settings of each service.</summary>
+/// <summary>
+/// Options for a gateway. Do not modify them after the host has started. For per-service settings, see <see cref="GatewayLabels"/>.
+/// </summary>
 public sealed class SwarmGatewayOptions
 {
     private const int MinHeaderSize = 1024;
     private const int LargestHeaderSize = 1024 * 1024;
 
-    /// <summary>Gets or sets the address for HTTP, as <c>IP:PORT</c>. Default: port 80 of all addresses.</summary>
+    /// <summary>Gets or sets the HTTP listen address, as <c>IP:PORT</c>. The default is port 80 on all interfaces.</summary>
     public string Http { get; set; } = "[::]:80";
 
-    /// <summary>Gets or sets the address for HTTPS, as <c>IP:PORT</c>. Default: port 443 of all addresses.</summary>
+    /// <summary>Gets or sets the HTTPS listen address, as <c>IP:PORT</c>. The default is port 443 on all interfaces.</summary>
     public string Https { get; set; } = "[::]:443";
 
     /// <summary>
-    /// Gets the addresses of the load balancers and CDNs in front of the gateway. Their headers <c>X-Forwarded-For</c> and
-    /// <c>X-Forwarded-Proto</c> name the client and its protocol. An entry is an IP address or a range such as <c>10.0.0.0/8</c>.
-    /// Default: none.
+    /// Gets the load balancers and CDNs whose <c>X-Forwarded-For</c> and <c>X-Forwarded-Proto</c> headers are trusted. Each entry is an IP
+    /// address or a CIDR range such as <c>10.0.0.0/8</c>. The list is empty by default.
     /// </summary>
     public IList<string> TrustedProxies { get; } = [];
 
-    /// <summary>Gets or sets whether the gateway logs each request, with the category <c>Swarm.Gateway.Access</c>. Default: false.</summary>
+    /// <summary>Gets or sets whether every request is logged to the <c>Swarm.Gateway.Access</c> category. The default is false.</summary>
     public bool AccessLog { get; set; }
 
     /// <summary>
-    /// Gets or sets the maximum number of connections of clients, and of requests in progress. If there are more, the gateway ends the oldest
-    /// one of the address that has the most.
+    /// Gets or sets the limit on client connections and, separately, on in-flight requests. When it is exceeded, the gateway aborts the
+    /// oldest one from the client address that has the most.
     /// </summary>
-    /// <value>Default: 20,000. At least 1. The gateway uses at most a quarter of the number of files that the process may open.</value>
+    /// <value>At least 1. The default is 20,000. The effective value is capped at a quarter of the process's open file limit.</value>
     public int MaxConnections { get; set; } = 20_000;
 
-    /// <summary>Gets or sets the maximum size in bytes of the path with its query, and also of all headers of a request.</summary>
-    /// <value>Default: 65,536. From 1,024 to 1,048,576.</value>
+    /// <summary>
+    /// Gets or sets the maximum total size of the request headers, in bytes. The same limit applies to the path and query.
+    /// </summary>
+    /// <value>Between 1,024 and 1,048,576. The default is 65,536.</value>
     public int MaxHeaderSize { get; set; } = 64 * 1024;
 
     /// <summary>
-    /// Gets or sets how long a connection without a request stays open. It must be longer than the same timeout of a load balancer in front of
-    /// the gateway.
+    /// Gets or sets how long an idle connection stays open. This must exceed the idle timeout of any load balancer in front of the gateway.
     /// </summary>
-    /// <value>Default: 5 min. From 1 s to 1 day.</value>
+    /// <value>Between 1 second and 1 day. The default is 5 minutes.</value>
     public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Gets or sets how long a gateway that stops waits for its requests in progress. It serves new clients meanwhile. The node stops after
-    /// the gateway, so the <c>ShutdownTimeout</c> of the host must be long enough for both.
+    /// Gets or sets how long the gateway waits for in-flight requests during shutdown, while continuing to serve new clients. The node
+    /// stops after the gateway, so the host's <c>ShutdownTimeout</c> must cover both.
     /// </summary>
-    /// <value>Default: 5 s. From 0 to 1 day.</value>
+    /// <value>Between zero and 1 day. The default is 5 seconds.</value>
     public TimeSpan StopTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     internal int PossibleConnections => Math.Min(MaxConnections, OpenFiles.ForGateway);

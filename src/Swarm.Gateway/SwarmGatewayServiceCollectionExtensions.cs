@@ -13,16 +13,20 @@ using Swarm.Unix.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a gateway with HTTPS to a node.</summary>
+/// <summary>Extension methods for adding an HTTPS gateway to a node.</summary>
 public static class SwarmGatewayServiceCollectionExtensions
 {
     /// <summary>
-    /// Publishes all services that have <see cref="GatewayLabels"/>, with the certificates of the cluster. The gateway has its own web server.
-    /// The program must also call <c>AddSwarmNode</c>. A worker needs the label <c>swarm.gateway=true</c>.
+    /// Adds a gateway that publishes all services with <see cref="GatewayLabels"/>, using the cluster's certificates and a dedicated web
+    /// server. Requires <c>AddSwarmNode</c>. A worker node also needs the <c>swarm.gateway=true</c> label.
     /// </summary>
-    /// <param name="services">The services of the program.</param>
-    /// <param name="configure">Sets the options. Default: the ports 80 and 443 of all addresses.</param>
-    /// <remarks>The start of the host throws a <see cref="SwarmException"/> if an address is in use. Several calls configure one gateway.</remarks>
+    /// <param name="services">The service collection.</param>
+    /// <param name="configure">
+    /// An optional delegate that configures the gateway. By default, it listens on ports 80 and 443 on all interfaces.
+    /// </param>
+    /// <remarks>
+    /// Host startup fails with a <see cref="SwarmException"/> if an address is in use. Repeated calls configure the same gateway.
+    /// </remarks>
     /// <exception cref="SwarmException">InvalidArgument: an option is out of range.</exception>
     public static IServiceCollection AddSwarmGateway(this IServiceCollection services, Action<SwarmGatewayOptions>? configure = null)
     {

@@ -10,18 +10,18 @@ using Yarp.ReverseProxy.Health;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Publishes the services of a cluster through YARP.</summary>
+/// <summary>Extension methods for publishing cluster services through YARP.</summary>
 public static class SwarmReverseProxyBuilderExtensions
 {
     /// <summary>
-    /// Publishes all services that have <see cref="GatewayLabels"/>. Also call <c>app.MapReverseProxy()</c>. You can combine it with
-    /// other sources, for example <c>LoadFromConfig</c>.
+    /// Publishes all services with <see cref="GatewayLabels"/>. Requires <c>app.MapReverseProxy()</c>, and can be combined with other
+    /// configuration sources such as <c>LoadFromConfig</c>.
     /// </summary>
     /// <param name="builder">The builder from <c>AddReverseProxy</c>.</param>
-    /// <param name="configure">Sets the options of the connection to the cluster. Default: no changes.</param>
+    /// <param name="configure">An optional delegate that configures the cluster connection.</param>
     /// <remarks>
-    /// The connection to the cluster is the same as for <see cref="SwarmEndpointsServiceCollectionExtensions.AddSwarmEndpoints"/>.
-    /// Endpoints of the program have priority over published services, but fallback endpoints do not.
+    /// Connects to the cluster in the same way as <see cref="SwarmEndpointsServiceCollectionExtensions.AddSwarmEndpoints"/>. Application
+    /// endpoints, other than fallback endpoints, take precedence over published services.
     /// </remarks>
     public static IReverseProxyBuilder LoadFromSwarm(this IReverseProxyBuilder builder, Action<SwarmEndpointsOptions>? configure = null)
     {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>A job on its way to its queue, as <see cref="JobMiddleware"/> sees it. Not thread-safe.</summary>
+/// <summary>The context passed to <see cref="JobMiddleware"/> when a job is enqueued. This class is not thread-safe.</summary>
 public sealed class EnqueueContext
 {
     /// <summary>Creates a context for a unit test, or to store different arguments of the same type.</summary>
@@ -22,9 +22,9 @@ public sealed class EnqueueContext
     /// <summary>Gets the job kind, in lowercase.</summary>
     public string Kind { get; }
 
-    /// <summary>Gets the headers. At first, they are those of the caller.</summary>
+    /// <summary>Gets the job's headers, initialized from those supplied by the caller.</summary>
     public IDictionary<string, string> Headers { get; }
 
-    /// <summary>Gets or sets the other options. A schedule uses only the partition and the priority.</summary>
+    /// <summary>Gets or sets the options other than headers. Schedules use only the partition and priority.</summary>
     public EnqueueOptions Options { get; set; }
 }

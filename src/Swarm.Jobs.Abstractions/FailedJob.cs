@@ -4,10 +4,10 @@ namespace Swarm.Jobs;
 /// <summary>A job that failed permanently, as passed to a handler registered with <c>AddJobFailureHandler</c>. Immutable.</summary>
 public class FailedJob
 {
-    /// <summary>Gets the failed job's id, as in <see cref="EnqueueResult.Id"/>.</summary>
+    /// <summary>Gets the failed job's ID, as in <see cref="EnqueueResult.Id"/>.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Gets why its last attempt failed.</summary>
+    /// <summary>Gets the error from the last attempt.</summary>
     public required JobError Error { get; init; }
 }
 

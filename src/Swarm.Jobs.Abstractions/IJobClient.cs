@@ -6,33 +6,36 @@ namespace Swarm.Jobs;
 /// dependency injection. Thread-safe.
 /// </summary>
 /// <remarks>
-/// It throws an <see cref="ArgumentException"/> for an argument out of its range. It throws a <c>SwarmException</c>
-/// (Unavailable) if no leader responds for 10 s. The change may then be stored or not: retry with the same unique key. Before the application
-/// has started, the first call starts the node, and calls wait for the cluster.
-/// <para>Each method that a later version adds has a default implementation, so your fakes continue to compile.</para>
+/// Methods throw <see cref="ArgumentException"/> for out-of-range arguments, and <c>SwarmException</c> (Unavailable) if no leader responds
+/// within 10 seconds. In the latter case the change may still have been committed, so retry with the same unique key. If the application
+/// hasn't started yet, the first call starts the node, and calls wait for the cluster.
+/// <para>Methods added in later versions will have default implementations, so existing fakes will still compile.</para>
 /// </remarks>
 public interface IJobClient
 {
-    /// <summary>Stores a job, and does not wait until it runs.</summary>
-    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
-    /// <param name="job">The job. Its JSON can have at most 256 KiB. A derived type needs <c>JsonDerivedType</c>.</param>
-    /// <param name="options">The unique key, the delay, the partition and more. Default: none of them.</param>
-    /// <param name="cancellationToken">Ends the wait. The job can still be stored.</param>
-    /// <returns>The id of the job, and whether it was added. A quorum has stored this.</returns>
+    /// <summary>Enqueues a job without waiting for it to run.</summary>
+    /// <typeparam name="TJob">The job type, which determines the job kind.</typeparam>
+    /// <param name="job">The job, which must serialize to at most 256 KiB of JSON. Derived types require <c>JsonDerivedType</c>.</param>
+    /// <param name="options">Optional settings such as a unique key, delay or partition.</param>
+    /// <param name="cancellationToken">Cancels the call. The job may still be enqueued.</param>
+    /// <returns>The job ID and outcome, once committed by a quorum.</returns>
     /// <exception cref="InvalidOperationException">The job type is not registered.</exception>
     /// <remarks>
     /// If the cluster rejects the job, the call throws a <c>SwarmException</c>. ResourceExhausted: the job kind is full. NotFound: the
     /// <see cref="EnqueueOptions.After"/> job does not exist. FailedPrecondition: that job was canceled, the batch has completed, or the
-    /// existing job with this id is in another batch. InvalidArgument: the job would wait for itself.
+    /// existing job with this ID is in another batch. InvalidArgument: the job would wait for itself.
     /// </remarks>
     Task<EnqueueResult> EnqueueAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default);
 
-    /// <summary>Stores many jobs, in their order. This is much faster than to await each of them. It is not one transaction.</summary>
-    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
-    /// <param name="options">Gets the options of a job. Default: none.</param>
-    /// <param name="cancellationToken">Ends the wait. Jobs can still be stored.</param>
+    /// <summary>Enqueues multiple jobs in order. This is much faster than awaiting each one, but is not atomic.</summary>
+    /// <typeparam name="TJob">The job type, which determines the job kind.</typeparam>
+    /// <param name="options">An optional function that returns the options for each job.</param>
+    /// <param name="cancellationToken">Cancels the call. Jobs may still be enqueued.</param>
     /// <returns>The result for each job.</returns>
-    /// <remarks>It throws the first error of <see cref="EnqueueAsync"/>. Some of the jobs are then stored: give them unique keys, and retry.</remarks>
+    /// <remarks>
+    /// Throws the first error encountered; see <see cref="EnqueueAsync"/>. Some jobs may already be enqueued, so use unique keys to make
+    /// retries safe.
+    /// </remarks>
     async Task<IReadOnlyList<EnqueueResult>> EnqueueManyAsync<TJob>(
         IEnumerable<TJob> jobs,
         Func<TJob, EnqueueOptions?>? options = null,
@@ -50,7 +53,7 @@ public interface IJobClient
     }
 
     /// <summary>Enqueues a job, and waits until it completes, including any retries. Canceling the call does not cancel the job.</summary>
-    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
+    /// <typeparam name="TJob">The job type, which determines the job kind.</typeparam>
     /// <returns>The handler's result.</returns>
     /// <remarks>
     /// In addition to the errors of <see cref="EnqueueAsync"/>, it throws a <c>JobFailedException</c> if the job fails, and a
@@ -71,12 +74,12 @@ public interface IJobClient
     ) => throw new NotSupportedException($"{GetType().Name} cannot wait for jobs. Use EnqueueAsync, or implement EnqueueAndWaitAsync.");
 }
 
-/// <summary>Shorter calls of <see cref="IJobClient"/>.</summary>
+/// <summary>Convenience overloads for <see cref="IJobClient"/>.</summary>
 public static class JobClientExtensions
 {
-    /// <summary>Stores a job without options.</summary>
-    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
-    /// <param name="cancellationToken">Ends the wait. The job can still be stored.</param>
+    /// <summary>Enqueues a job with the default options.</summary>
+    /// <typeparam name="TJob">The job type, which determines the job kind.</typeparam>
+    /// <param name="cancellationToken">Cancels the call. The job may still be enqueued.</param>
     /// <returns>The result of <see cref="IJobClient.EnqueueAsync"/>.</returns>
     public static Task<EnqueueResult> EnqueueAsync<TJob>(this IJobClient client, TJob job, CancellationToken cancellationToken)
     {

@@ -1,19 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>Runs the jobs of one kind. Dependency injection creates an object for each attempt, in its own scope.</summary>
-/// <typeparam name="TJob">The type of the jobs. Its members are their arguments.</typeparam>
+/// <summary>Handles jobs of one kind. Each attempt gets a new instance in its own dependency injection scope.</summary>
+/// <typeparam name="TJob">The job type, whose members hold the job's arguments.</typeparam>
 public interface IJobHandler<in TJob>
 {
     /// <summary>Runs one attempt. A job can run more than once, so this method must be idempotent.</summary>
-    /// <param name="attempt">The id of the job and the fencing token. Also receives the result.</param>
+    /// <param name="attempt">The current attempt, which provides the job ID and fencing token and accepts the result.</param>
     /// <param name="cancellationToken">Signals that the attempt must stop. <see cref="JobAttempt.CancellationReason"/> says why.</param>
-    /// <returns>A task. If it completes, the job has succeeded, also after a cancellation. Throw an exception if the work is not done.</returns>
-    /// <remarks>A <see cref="PermanentJobException"/> prevents retries. A <see cref="JobDeferredException"/> runs the job again, without a failure.</remarks>
+    /// <returns>
+    /// A task whose successful completion marks the job as succeeded, even after cancellation. Throw if the work is incomplete.
+    /// </returns>
+    /// <remarks>
+    /// Throw <see cref="PermanentJobException"/> to fail without retrying, or <see cref="JobDeferredException"/> to run again later without
+    /// recording a failure.
+    /// </remarks>
     Task HandleAsync(TJob job, JobAttempt attempt, CancellationToken cancellationToken);
 }
 
-/// <summary>Runs a recurring job that has no arguments. Dependency injection creates an instance per attempt, in its own scope.</summary>
+/// <summary>
+/// Handles a recurring job that has no arguments. Each attempt gets a new instance in its own dependency injection scope.
+/// </summary>
 public interface IJobHandler
 {
     /// <summary>Runs one attempt. It must be idempotent, and follows the rules of <see cref="IJobHandler{TJob}.HandleAsync"/>.</summary>

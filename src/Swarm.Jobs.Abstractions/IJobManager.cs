@@ -3,14 +3,14 @@ namespace Swarm.Jobs;
 
 /// <summary>Finds, awaits and changes jobs. Resolve it from dependency injection, or use <c>SwarmClient.Jobs</c>. Thread-safe.</summary>
 /// <remarks>
-/// Jobs are identified by <see cref="EnqueueResult.Id"/>, and a malformed id is treated as an unknown one. Kind and queue names ignore
-/// case, and need not be registered in this process. Operational errors are reported as a <c>SwarmException</c> with an error code. After
-/// Unavailable (no leader responded) or a canceled call, a change may still be committed.
+/// Jobs are identified by <see cref="EnqueueResult.Id"/>, and a malformed ID is treated as unknown. Kind and queue names are
+/// case-insensitive and need not be registered in this process. Operational errors are reported as a <c>SwarmException</c> with an error
+/// code. A change may still be committed if the call is canceled or fails with Unavailable (no leader responded).
 /// </remarks>
 public interface IJobManager
 {
     /// <summary>Finds a job, falling back to the history if it is no longer retained. Enqueue-only clients see no history.</summary>
-    /// <returns>The most recent job with this id, or null if there is none.</returns>
+    /// <returns>The most recent job with this ID, or null if there is none.</returns>
     Task<JobInfo?> FindAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Gets a job's current attempt and up to 500 earlier ones, newest first.</summary>
@@ -20,12 +20,12 @@ public interface IJobManager
 
     /// <summary>Lists waiting, running, failed and retained jobs, in ordinal order by kind and then by key.</summary>
     /// <remarks>A job without a unique key is not retained after it succeeds. Use <see cref="ListHistoryAsync"/> for those.</remarks>
-    /// <exception cref="ArgumentException">An option is out of range, or <see cref="JobListOptions.After"/> is not a job id.</exception>
+    /// <exception cref="ArgumentException">An option is out of range, or <see cref="JobListOptions.After"/> is not a job ID.</exception>
     Task<IReadOnlyList<JobInfo>> ListAsync(JobListOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Streams the completed jobs of one kind, newest first. An unknown kind fails with NotFound.</summary>
     /// <remarks>Use <see cref="FindAsync"/> for a job's arguments and result.</remarks>
-    /// <exception cref="ArgumentException">The state is not a final one.</exception>
+    /// <exception cref="ArgumentException">The requested state is not a final state.</exception>
     IAsyncEnumerable<JobInfo> ListHistoryAsync(JobHistoryOptions options, CancellationToken cancellationToken = default);
 
     /// <summary>Gets statistics for every job kind, ordered by name.</summary>
@@ -47,14 +47,15 @@ public interface IJobManager
     Task<JobResult> WaitAsync(string id, JobWaitUntil until, CancellationToken cancellationToken = default);
 
     /// <summary>Cancels a waiting job, or signals the cancellation token of a running one, which may still succeed.</summary>
-    /// <returns>Unchanged if the job has already completed or been canceled.</returns>
+    /// <returns><c>Unchanged</c> if the job has already completed or been canceled.</returns>
     Task<JobChangeOutcome> CancelAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Requeues a failed or canceled job with a fresh retry budget, or skips the delay of a waiting one.</summary>
     /// <remarks>
-    /// Fails with FailedPrecondition if the job has succeeded, is still stopping, or continues a job that is canceled or gone.
+    /// Fails with FailedPrecondition if the job has succeeded, is still stopping, or is a continuation of a job that was canceled or no
+    /// longer exists.
     /// </remarks>
-    /// <returns>Unchanged if the job is running, or is waiting without a delay.</returns>
+    /// <returns><c>Unchanged</c> if the job is running, or is waiting without a delay.</returns>
     Task<JobChangeOutcome> RetryAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>Deletes a job and frees its unique key. Its history remains. Fails with FailedPrecondition if it is running.</summary>
@@ -72,7 +73,7 @@ public interface IJobManager
     /// <returns>The number of jobs deleted. A job that is retried concurrently is kept.</returns>
     Task<int> DeleteFailedAsync(string kind, CancellationToken cancellationToken = default);
 
-    /// <summary>Deletes those of the given jobs that are in the failed state. Not atomic.</summary>
+    /// <summary>Deletes the given jobs, skipping any that are not in the failed state. Not atomic.</summary>
     /// <returns>The number of jobs deleted.</returns>
     Task<int> DeleteFailedAsync(IEnumerable<string> ids, CancellationToken cancellationToken = default);
 

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>Creates, inspects and triggers recurring jobs. Get it from dependency injection. Thread-safe.</summary>
+/// <summary>Creates, inspects and triggers recurring jobs. This service is thread-safe and available from dependency injection.</summary>
 /// <remarks>
-/// Schedule ids are case-sensitive and have 1 to 200 characters. Calls can fail in the same ways as those of <see cref="IJobClient"/>,
-/// and a canceled call may still be committed.
+/// Schedule IDs are case-sensitive and 1 to 200 characters long. Calls can fail in the same ways as <see cref="IJobClient"/> calls, and a
+/// canceled call may still be committed.
 /// </remarks>
 public interface IJobSchedules
 {
-    /// <summary>Creates or updates a schedule, which stays until it is removed. Idempotent, so every host can call it at startup.</summary>
-    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
-    /// <param name="id">The schedule id. It must not belong to a schedule that a running host declares with <c>AddSchedule</c>.</param>
+    /// <summary>
+    /// Creates or updates a schedule, which persists until removed. The call is idempotent, so every host can make it at startup.
+    /// </summary>
+    /// <typeparam name="TJob">The job type, which determines the job kind.</typeparam>
+    /// <param name="id">The schedule ID. It must not belong to a schedule that a running host declares with <c>AddSchedule</c>.</param>
     /// <param name="cron">
-    /// A cron expression such as <c>30 3 * * *</c>, in the dialect of <c>UseCronDialect</c>, or an interval such as <c>@every 90m</c>.
-    /// At most 256 characters. A new expression applies from now on.
+    /// A cron expression such as <c>30 3 * * *</c>, in the dialect set by <c>UseCronDialect</c>, or an interval such as <c>@every 90m</c>.
+    /// At most 256 characters. Changes apply to future occurrences.
     /// </param>
     /// <param name="job">The job to enqueue. Enqueue middleware runs once, during this call.</param>
     /// <param name="options">The time zone and other options, or null for the defaults.</param>
@@ -30,11 +32,11 @@ public interface IJobSchedules
     /// <summary>Gets a schedule, or null if it does not exist.</summary>
     Task<JobScheduleInfo?> FindAsync(string id, CancellationToken cancellationToken = default);
 
-    /// <summary>Lists schedules in ordinal id order. By default, returns the first 1,000.</summary>
+    /// <summary>Lists schedules in ordinal order by ID. By default, returns the first 1,000.</summary>
     Task<IReadOnlyList<JobScheduleInfo>> ListAsync(JobScheduleListOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Enqueues an extra run, even if the schedule is paused. It waits for earlier runs unless overlaps are allowed.</summary>
-    /// <returns>The new job, whose id works with <see cref="IJobManager"/>.</returns>
+    /// <returns>The new job, whose ID can be used with <see cref="IJobManager"/>.</returns>
     /// <remarks>Throws a <c>SwarmException</c> with the code <c>NotFound</c> if the schedule does not exist.</remarks>
     Task<EnqueueResult> TriggerAsync(string id, CancellationToken cancellationToken = default);
 

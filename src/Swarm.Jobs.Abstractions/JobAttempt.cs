@@ -7,7 +7,10 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.Jobs;
 
-/// <summary>One attempt of a job. The services in its scope can request this object, and a unit test can create it. Not thread-safe.</summary>
+/// <summary>
+/// Represents one attempt to run a job. It can be injected into services in the job's scope or created directly in unit tests. This class
+/// is not thread-safe.
+/// </summary>
 /// <remarks>
 /// An instance that you create discards checkpoints and progress; override those methods to observe them. It serializes results with plain
 /// System.Text.Json, without the host's check for derived types.
@@ -18,7 +21,7 @@ public class JobAttempt
 
     private JobResult _result = JobResult.Empty;
 
-    /// <summary>Gets the job's id, <c>kind:key</c>. It is the same in all attempts, so it can serve as an idempotency key.</summary>
+    /// <summary>Gets the job ID, <c>kind:key</c>. It is stable across attempts, so it can serve as an idempotency key.</summary>
     public string JobId { get; init; } = "";
 
     /// <summary>Gets the job's <see cref="EnqueueOptions.UniqueKey"/>, or the key that was generated for it.</summary>
@@ -27,52 +30,61 @@ public class JobAttempt
     /// <summary>Gets the job kind, in lowercase. A job that was enqueued under a former name keeps that name.</summary>
     public string Kind { get; init; } = "";
 
-    /// <summary>Gets the number of failed attempts before this one, plus 1. The stop or loss of a host does not count.</summary>
+    /// <summary>
+    /// Gets the attempt number, which starts at 1 and increases after each failure. Host shutdowns and lost hosts don't count as failures.
+    /// </summary>
     public int Number { get; init; } = 1;
 
-    /// <summary>Gets the fencing token. Each later attempt has a higher token, and so has each later job of the same group.</summary>
+    /// <summary>Gets the fencing token, which increases with every attempt and every subsequent job in the same group.</summary>
     public long FencingToken { get; init; } = 1;
 
-    /// <summary>Gets the time for which a schedule has added this job, in UTC. Null for all other jobs.</summary>
+    /// <summary>Gets the scheduled occurrence time in UTC, or null if the job is not a scheduled occurrence.</summary>
     public DateTimeOffset? ScheduledAt { get; init; }
 
-    /// <summary>Gets the id of the schedule that has added this job, also after a trigger. Null for all other jobs.</summary>
+    /// <summary>
+    /// Gets the ID of the schedule that enqueued this job, including for manually triggered runs, or null if there is none.
+    /// </summary>
     public string? ScheduleId { get; init; }
 
-    /// <summary>Gets the name of the queue, in lower case.</summary>
+    /// <summary>Gets the queue name, in lowercase.</summary>
     public string Queue { get; init; } = "";
 
-    /// <summary>Gets the partition. Null if the job has none.</summary>
+    /// <summary>Gets the job's partition, or null if it has none.</summary>
     public string? Partition { get; init; }
 
-    /// <summary>Gets the headers of the job.</summary>
+    /// <summary>Gets the job's headers.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
-    /// <summary>Gets the batch in which this job counts. Pass it as <see cref="EnqueueOptions.Batch"/> to add more jobs. Null if there is none.</summary>
+    /// <summary>
+    /// Gets the batch that this job belongs to, or null if there is none. Pass it as <see cref="EnqueueOptions.Batch"/> to add more jobs.
+    /// </summary>
     public JobBatch? Batch { get; init; }
 
-    /// <summary>Gets how the jobs have ended for which this job has waited. Null unless it was passed to <c>IJobBatches.StartAsync</c>.</summary>
+    /// <summary>Gets the batch's outcomes if this is the final job passed to <c>IJobBatches.StartAsync</c>; otherwise, null.</summary>
     public JobBatchResult? BatchResult { get; init; }
 
-    /// <summary>Gets the last checkpoint that an earlier attempt has saved. Empty if there is none.</summary>
+    /// <summary>Gets the last checkpoint saved by an earlier attempt, or an empty string if there is none.</summary>
     public string Checkpoint { get; init; } = "";
 
-    /// <summary>Gets the result for callers that wait. Its text is empty until the handler sets one.</summary>
+    /// <summary>Gets the result returned to waiting callers, which is empty until the handler sets it.</summary>
     public virtual JobResult Result => _result;
 
     /// <summary>
-    /// Gets whether this attempt still holds its job. It reads the clock, so it is also right just after a pause of the process, before the token is
-    /// canceled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// Gets whether this attempt still holds the job's lease. It checks the clock, so it is accurate right after a process pause, even
+    /// before the token is canceled. If true, the job won't move to another host for a third of the lease duration (a 2-second margin by
+    /// default), unless an operator intervenes.
     /// </summary>
-    /// <remarks>Thread-safe. Always true for an object that a unit test has created.</remarks>
+    /// <remarks>This property is thread-safe. It is always true for instances created in unit tests.</remarks>
     public virtual bool IsHeld => true;
 
     /// <summary>Gets why the handler's token was canceled. It is already set when the token's callbacks run. Thread-safe.</summary>
     public virtual JobCancellationReason CancellationReason { get; init; }
 
-    /// <summary>Sets the result for callers that wait. It is stored if the handler returns.</summary>
-    /// <param name="text">At most 4,096 bytes.</param>
-    /// <exception cref="PermanentJobException">The text is too long. The job gets no retry, because that would repeat its work.</exception>
+    /// <summary>Sets the result returned to waiting callers. It is stored only if the handler succeeds.</summary>
+    /// <param name="text">The result, up to 4,096 bytes in UTF-8.</param>
+    /// <exception cref="PermanentJobException">
+    /// The result is too large. The job is not retried, because that would repeat its work.
+    /// </exception>
     public void SetResultText(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -86,28 +98,32 @@ public class JobAttempt
         _result = new JobResult { Text = text };
     }
 
-    /// <summary>Sets the result as JSON. <see cref="JobResult.Read{T}()"/> reads it.</summary>
+    /// <summary>Sets the result, serialized as JSON. Callers read it with <see cref="JobResult.Read{T}()"/>.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
+    /// <param name="value">The result, which must serialize to at most 4,096 bytes.</param>
     /// <exception cref="PermanentJobException">The result is too large.</exception>
     [RequiresUnreferencedCode(JobResult.NeedsReflection)]
     [RequiresDynamicCode(JobResult.NeedsReflection)]
     public virtual void SetResult<T>(T value) => SetResult(value, JobResult.GetTypeInfo<T>());
 
-    /// <summary>Sets the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <summary>Sets the result using the given JSON metadata. This overload supports trimming and Native AOT.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="value">The result. Its JSON has at most 4,096 bytes.</param>
-    /// <param name="json">Converts the result.</param>
-    /// <exception cref="PermanentJobException">The result is too large, or the host finds that it stores enums as numbers.</exception>
+    /// <param name="value">The result, which must serialize to at most 4,096 bytes.</param>
+    /// <param name="json">The metadata used to serialize the result.</param>
+    /// <exception cref="PermanentJobException">The result is too large, or the host detects enums serialized as numbers.</exception>
     public virtual void SetResult<T>(T value, JsonTypeInfo<T> json) => SetResultText(JsonSerializer.Serialize(value, json));
 
-    /// <summary>Stores a checkpoint for the next attempts. This also works after the stop request, while this attempt holds its job. Thread-safe.</summary>
-    /// <param name="checkpoint">A text of at most 4,096 bytes, such as the number of the last row.</param>
-    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
-    /// <returns>Completes when a quorum has stored the change.</returns>
-    /// <exception cref="ArgumentException">The text is too long.</exception>
+    /// <summary>
+    /// Saves a checkpoint for later attempts. This method is thread-safe and works even after cancellation is requested, as long as this
+    /// attempt still holds the job.
+    /// </summary>
+    /// <param name="checkpoint">A string of up to 4,096 bytes, such as the last row number processed.</param>
+    /// <param name="cancellationToken">Cancels the call. The checkpoint may still be saved.</param>
+    /// <returns>A task that completes when a quorum has committed the checkpoint.</returns>
+    /// <exception cref="ArgumentException">The checkpoint is too large.</exception>
     /// <remarks>
-    /// Throws a <c>SwarmException</c> if this attempt has lost its job (FailedPrecondition), or no leader responds for 10 s (Unavailable).
+    /// Throws a <c>SwarmException</c> if this attempt no longer holds the job (FailedPrecondition) or no leader responds within 10 seconds
+    /// (Unavailable).
     /// </remarks>
     public virtual Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
     {
@@ -122,8 +138,11 @@ public class JobAttempt
         return Task.CompletedTask;
     }
 
-    /// <summary>Reports how far this attempt is, for <c>JobInfo.Progress</c>. Call it as often as you like: it is sent once a second. Thread-safe.</summary>
-    /// <param name="fraction">From 0 to 1. Other numbers are limited to this range.</param>
-    /// <param name="text">What the job does now. It is cut after 256 characters. Default: no text.</param>
+    /// <summary>
+    /// Reports progress, which is exposed as <c>JobInfo.Progress</c>. This method is thread-safe and can be called frequently; updates are
+    /// throttled to one per second.
+    /// </summary>
+    /// <param name="fraction">The completed fraction, clamped to the range 0 to 1.</param>
+    /// <param name="text">An optional status message, truncated to 256 characters.</param>
     public virtual void ReportProgress(double fraction, string? text = null) { }
 }

@@ -2,10 +2,10 @@
 namespace Swarm.Jobs;
 
 /// <summary>A set of jobs and the final job that runs after them. Get one from <see cref="IJobBatches"/>. Thread-safe.</summary>
-/// <remarks>The methods throw a <c>SwarmException</c> (Unavailable) if no leader responds for 10 s. They are safe to retry.</remarks>
+/// <remarks>Methods throw a <c>SwarmException</c> (Unavailable) if no leader responds within 10 seconds, and are safe to retry.</remarks>
 public abstract class JobBatch
 {
-    /// <summary>Gets the batch id, which is also the id of its final job.</summary>
+    /// <summary>Gets the batch ID, which is also the ID of its final job.</summary>
     public abstract string Id { get; }
 
     /// <summary>Declares that the caller has added all its jobs. Jobs in the batch can still add more.</summary>
@@ -14,7 +14,7 @@ public abstract class JobBatch
 
     /// <summary>Counts the jobs in the batch, excluding the final job.</summary>
     /// <returns>
-    /// Null if the batch does not exist. A completed batch is deleted with its final job; to retain both, give that job an
+    /// The counts, or null if the batch does not exist. A completed batch is deleted with its final job; to retain both, give that job an
     /// <see cref="EnqueueOptions.UniqueKey"/>.
     /// </returns>
     public abstract Task<JobBatchProgress?> GetProgressAsync(CancellationToken cancellationToken = default);

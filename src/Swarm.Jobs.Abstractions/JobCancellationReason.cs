@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>Why a handler's token was canceled. Later versions can add more reasons.</summary>
+/// <summary>The reason a handler's token was canceled. Later versions may add values.</summary>
 public enum JobCancellationReason
 {
     /// <summary>The token has not been canceled.</summary>

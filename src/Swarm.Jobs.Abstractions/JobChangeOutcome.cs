@@ -7,7 +7,7 @@ public enum JobChangeOutcome
     /// <summary>The change was committed.</summary>
     Changed,
 
-    /// <summary>The id is malformed, or the job does not exist or is no longer retained.</summary>
+    /// <summary>The ID is malformed, or the job does not exist or is no longer retained.</summary>
     NotFound,
 
     /// <summary>There was nothing to do, for example because the job to cancel had already completed.</summary>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>A job on its way to its handler, as <see cref="JobMiddleware"/> sees it. Immutable.</summary>
+/// <summary>The immutable context passed to <see cref="JobMiddleware"/> when a job runs.</summary>
 public sealed class JobContext
 {
     /// <summary>Creates a context for a unit test, or to pass different arguments to the handler.</summary>
@@ -16,6 +16,6 @@ public sealed class JobContext
     /// <summary>Gets the job's arguments. For an <see cref="IJobHandler"/>, this is a placeholder object.</summary>
     public object Job { get; }
 
-    /// <summary>Gets the attempt, including the job's id and headers.</summary>
+    /// <summary>Gets the attempt, including the job's ID and headers.</summary>
     public JobAttempt Attempt { get; }
 }

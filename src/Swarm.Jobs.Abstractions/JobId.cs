@@ -5,13 +5,15 @@ using System.Text;
 
 namespace Swarm.Jobs;
 
-/// <summary>Creates and parses job ids. An id has the form <c>kind:key</c>, and is unique in the cluster. Thread-safe.</summary>
+/// <summary>
+/// Creates and parses job IDs, which have the form <c>kind:key</c> and are unique within the cluster. This class is thread-safe.
+/// </summary>
 public static class JobId
 {
     private const int MaxKindLength = 63;
     private const int MaxKeyLength = 256;
 
-    /// <summary>Gets the id of the job with a given <see cref="EnqueueOptions.UniqueKey"/>.</summary>
+    /// <summary>Gets the ID of the job with a given <see cref="EnqueueOptions.UniqueKey"/>.</summary>
     /// <param name="kind">The job kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="uniqueKey">The case-sensitive key: 1 to 256 characters, without control characters. It can contain colons.</param>
     /// <exception cref="ArgumentException">The kind or the key is invalid.</exception>
@@ -32,8 +34,8 @@ public static class JobId
             : throw new ArgumentException($"Use a key of 1 to {MaxKeyLength} characters, without control characters.", nameof(uniqueKey));
     }
 
-    /// <summary>Splits an id into its lowercase kind and its key.</summary>
-    /// <returns>False if <paramref name="id"/> is not a valid job id.</returns>
+    /// <summary>Splits an ID into its lowercase kind and its key.</summary>
+    /// <returns>True if <paramref name="id"/> is a valid job ID.</returns>
     public static bool TryParse([NotNullWhen(true)] string? id, [NotNullWhen(true)] out string? kind, [NotNullWhen(true)] out string? key)
     {
         kind = null;

@@ -7,7 +7,7 @@ public sealed class JobKindStatistics
     /// <summary>Gets the job kind, in lowercase.</summary>
     public required string Kind { get; init; }
 
-    /// <summary>Gets the kind's queue. Empty until a host has registered a handler for the kind.</summary>
+    /// <summary>Gets the kind's queue, or an empty string if no host has registered a handler yet.</summary>
     public string Queue { get; init; } = "";
 
     /// <summary>Gets whether the kind itself is paused.</summary>

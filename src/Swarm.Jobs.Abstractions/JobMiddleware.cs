@@ -2,15 +2,17 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Code that runs around each enqueue and each attempt, for example to carry the tenant from the caller to the handler. Add it with
-/// <c>AddJobMiddleware</c>. Dependency injection creates it in the scope of the caller, or of the attempt.
+/// Base class for middleware that wraps every enqueue and attempt, for example to flow the tenant from caller to handler. Register it with
+/// <c>AddJobMiddleware</c>. It is resolved from the caller's or the attempt's dependency injection scope.
 /// </summary>
 public abstract class JobMiddleware
 {
-    /// <summary>Runs around an enqueue, and around <c>IJobSchedules.SetAsync</c>. The caller gets its exceptions.</summary>
-    /// <param name="context">The job. Change its headers and options before you call <paramref name="next"/>.</param>
-    /// <param name="next">Calls the next middleware, and then stores the job.</param>
-    /// <param name="cancellationToken">The token of the caller.</param>
+    /// <summary>Wraps an enqueue or a call to <c>IJobSchedules.SetAsync</c>. Exceptions propagate to the caller.</summary>
+    /// <param name="context">
+    /// The enqueue context. Make any changes to its headers and options before calling <paramref name="next"/>.
+    /// </param>
+    /// <param name="next">The rest of the pipeline, which ends by storing the job.</param>
+    /// <param name="cancellationToken">The caller's cancellation token.</param>
     /// <returns>The result of <paramref name="next"/>.</returns>
     public virtual Task<EnqueueResult> EnqueueAsync(
         EnqueueContext context,
@@ -22,14 +24,14 @@ public abstract class JobMiddleware
         return next(context, cancellationToken);
     }
 
-    /// <summary>Runs around an attempt. Its exceptions count like those of the handler.</summary>
+    /// <summary>Wraps an attempt. Exceptions are treated as if the handler had thrown them.</summary>
     /// <param name="context">The job and its attempt.</param>
     /// <param name="next">
-    /// Calls the next middleware, and then creates and calls the handler. The handler's token is canceled when either the token you pass
-    /// or the attempt's token is. The context you pass must have the same attempt.
+    /// The rest of the pipeline, which ends by creating and invoking the handler. The handler's token is linked to both the token you pass
+    /// and the attempt's token. The context you pass must have the same attempt.
     /// </param>
-    /// <param name="cancellationToken">The token of the attempt.</param>
-    /// <returns>A task. If it completes, the job has succeeded.</returns>
+    /// <param name="cancellationToken">The attempt's cancellation token.</param>
+    /// <returns>A task whose successful completion marks the job as succeeded.</returns>
     public virtual Task HandleAsync(JobContext context, Func<JobContext, CancellationToken, Task> next, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(next);

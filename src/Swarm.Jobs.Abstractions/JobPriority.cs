@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>The priorities of jobs. A job starts only if no job of its queue with a higher priority can start.</summary>
+/// <summary>Specifies a job's priority. A job starts only when no higher-priority job in its queue can start.</summary>
 public enum JobPriority
 {
-    /// <summary>It starts after the others.</summary>
+    /// <summary>The job starts after normal- and high-priority jobs.</summary>
     Low = -1,
 
     /// <summary>The default.</summary>
     Normal = 0,
 
-    /// <summary>It starts before the others.</summary>
+    /// <summary>The job starts before normal- and low-priority jobs.</summary>
     High = 1,
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>What a handler last passed to <see cref="JobAttempt.ReportProgress"/>. Immutable.</summary>
+/// <summary>An immutable snapshot of the progress last reported through <see cref="JobAttempt.ReportProgress"/>.</summary>
 public sealed class JobProgress
 {
     /// <summary>Gets the completed fraction, from 0 to 1.</summary>
     public double Fraction { get; init; }
 
-    /// <summary>Gets the status message. Empty if the handler did not provide one.</summary>
+    /// <summary>Gets the status message, or an empty string if the handler didn't provide one.</summary>
     public string Text { get; init; } = "";
 }

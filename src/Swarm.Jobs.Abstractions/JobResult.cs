@@ -6,7 +6,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.Jobs;
 
-/// <summary>What a job that has succeeded gives to the callers that wait for it. Immutable.</summary>
+/// <summary>The immutable result that a successful job returns to waiting callers.</summary>
 /// <remarks>Unlike a result from the host, an instance that you create does not deserialize members without a public setter.</remarks>
 public class JobResult
 {
@@ -16,24 +16,24 @@ public class JobResult
 
     private static JsonSerializerOptions? _options;
 
-    /// <summary>Gets the text of <see cref="JobAttempt.SetResultText"/>. Empty if the handler has set none.</summary>
+    /// <summary>Gets the string passed to <see cref="JobAttempt.SetResultText"/>, or an empty string if no result was set.</summary>
     public string Text { get; init; } = "";
 
-    /// <summary>Reads the value of <see cref="JobAttempt.SetResult{T}(T)"/>.</summary>
+    /// <summary>Deserializes the value passed to <see cref="JobAttempt.SetResult{T}(T)"/>.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <returns>The result.</returns>
-    /// <exception cref="InvalidOperationException">The handler has set no result.</exception>
-    /// <exception cref="JsonException">The result is not JSON of this type.</exception>
+    /// <exception cref="InvalidOperationException">The handler did not set a result.</exception>
+    /// <exception cref="JsonException">The result cannot be deserialized as the requested type.</exception>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
     public virtual T? Read<T>() => Read(GetTypeInfo<T>());
 
-    /// <summary>Reads the result with your own settings for JSON. This overload supports trimming and NativeAOT.</summary>
+    /// <summary>Deserializes the result using the given JSON metadata. This overload supports trimming and Native AOT.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="json">Converts the result.</param>
+    /// <param name="json">The metadata used to deserialize the result.</param>
     /// <returns>The result.</returns>
-    /// <exception cref="InvalidOperationException">The handler has set no result.</exception>
-    /// <exception cref="JsonException">The result is not JSON of this type.</exception>
+    /// <exception cref="InvalidOperationException">The handler did not set a result.</exception>
+    /// <exception cref="JsonException">The result cannot be deserialized as the requested type.</exception>
     public T? Read<T>(JsonTypeInfo<T> json) =>
         Text.Length > 0
             ? JsonSerializer.Deserialize(Text, json)

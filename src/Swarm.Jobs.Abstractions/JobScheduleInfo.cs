@@ -4,13 +4,13 @@ namespace Swarm.Jobs;
 /// <summary>A snapshot of a schedule. Immutable.</summary>
 public sealed class JobScheduleInfo
 {
-    /// <summary>Gets the schedule id.</summary>
+    /// <summary>Gets the schedule ID.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Gets the kind of job that it enqueues, in lowercase.</summary>
+    /// <summary>Gets the kind of job that the schedule enqueues, in lowercase.</summary>
     public string Kind { get; init; } = "";
 
-    /// <summary>Gets the queue that runs its jobs, in lowercase. Empty until a host with the handler has joined.</summary>
+    /// <summary>Gets the lowercase name of the jobs' queue, or an empty string until a host with the handler has joined.</summary>
     public string Queue { get; init; } = "";
 
     /// <summary>Gets the cron expression or interval.</summary>
@@ -22,20 +22,20 @@ public sealed class JobScheduleInfo
     /// <summary>Gets when the schedule was first set or declared. Updates and restarts do not change it.</summary>
     public DateTimeOffset CreatedAt { get; init; }
 
-    /// <summary>Gets whether it was declared with <c>AddSchedule</c> rather than set at run time.</summary>
+    /// <summary>Gets whether the schedule was declared with <c>AddSchedule</c> rather than set at run time.</summary>
     public bool IsDeclared { get; init; }
 
-    /// <summary>Gets whether it is paused.</summary>
+    /// <summary>Gets whether the schedule is paused.</summary>
     public bool IsPaused { get; init; }
 
     /// <summary>Gets the next occurrence, which is in the past while it is overdue.</summary>
-    /// <value>Null if the schedule never fires again, and possibly for a moment after its expression changes.</value>
+    /// <value>The time, or null if the schedule will never fire again. It may also be null briefly after the expression changes.</value>
     public DateTimeOffset? NextTime { get; init; }
 
     /// <summary>Gets the most recently started run, whether scheduled or triggered.</summary>
-    /// <value>The most recently enqueued run if none has started, or null if none is known.</value>
+    /// <value>If no run has started, the most recently enqueued run, or null if no run is on record.</value>
     public JobScheduleRun? LastRun { get; init; }
 
-    /// <summary>Gets what is wrong, such as a failed or missed occurrence. Null if the schedule is healthy.</summary>
+    /// <summary>Gets the current problem, such as a failed or missed occurrence, or null if the schedule is healthy.</summary>
     public string? Problem { get; init; }
 }

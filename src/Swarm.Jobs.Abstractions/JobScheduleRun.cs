@@ -13,7 +13,7 @@ public sealed class JobScheduleRun
     /// <summary>Gets whether the run was triggered manually.</summary>
     public bool IsTriggered { get; init; }
 
-    /// <summary>Gets the occurrence that it belongs to, or null if it was triggered.</summary>
+    /// <summary>Gets the run's scheduled time, or null if it was triggered manually.</summary>
     public DateTimeOffset? ScheduledAt { get; init; }
 
     /// <summary>Gets when the job was enqueued.</summary>
@@ -22,9 +22,9 @@ public sealed class JobScheduleRun
     /// <summary>Gets when its latest attempt started, or null if none has.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
-    /// <summary>Gets when it succeeded, failed or was canceled. Null while it is waiting or running.</summary>
+    /// <summary>Gets when the job succeeded, failed or was canceled, or null while it is waiting or running.</summary>
     public DateTimeOffset? CompletedAt { get; init; }
 
-    /// <summary>Gets the latest error, truncated to 200 characters. Null if there is none, or the job succeeded.</summary>
+    /// <summary>Gets the latest error, truncated to 200 characters, or null if there is none or the job succeeded.</summary>
     public JobError? Error { get; init; }
 }

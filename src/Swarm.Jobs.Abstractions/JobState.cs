@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>The states of a job. Later versions can add more.</summary>
+/// <summary>The state of a job. Future versions may add values.</summary>
 public enum JobState
 {
-    /// <summary>It has not started, or waits for its next attempt. <c>JobInfo.WaitReason</c> says why.</summary>
+    /// <summary>The job is waiting for its first or next attempt. See <c>JobInfo.WaitReason</c>.</summary>
     Waiting,
 
-    /// <summary>A host runs an attempt.</summary>
+    /// <summary>An attempt is in progress.</summary>
     Running,
 
-    /// <summary>Its last attempt has failed. It stays until you retry or delete it.</summary>
+    /// <summary>The final attempt failed. The job is retained so that you can retry or delete it.</summary>
     Failed,
 
-    /// <summary>Its handler has returned.</summary>
+    /// <summary>The handler completed successfully.</summary>
     Succeeded,
 
-    /// <summary>It was canceled before its handler had returned.</summary>
+    /// <summary>The job was canceled before its handler completed.</summary>
     Canceled,
 }

@@ -1,51 +1,56 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>Why a job waits. If there are several reasons, this is one of them. Later versions can add more.</summary>
+/// <summary>The reason a job is waiting. Only one is reported even if several apply. Future versions may add values.</summary>
 public enum JobWaitReason
 {
-    /// <summary>It does not wait, or starts in a moment.</summary>
+    /// <summary>The job is not waiting, or is about to start.</summary>
     None,
 
-    /// <summary>Its <see cref="EnqueueOptions.Delay"/> or <see cref="EnqueueOptions.RunAt"/> has not passed, or its handler has deferred it.</summary>
+    /// <summary>
+    /// The job is not due yet because of <see cref="EnqueueOptions.Delay"/> or <see cref="EnqueueOptions.RunAt"/>, or its handler deferred
+    /// it.
+    /// </summary>
     Delay,
 
-    /// <summary>An attempt has failed, and the next one is not due.</summary>
+    /// <summary>An attempt failed and the retry is not due yet.</summary>
     RetryDelay,
 
-    /// <summary>Its kind or its queue is paused.</summary>
+    /// <summary>The job's kind or queue is paused.</summary>
     Paused,
 
-    /// <summary>An earlier job of its <see cref="EnqueueOptions.Group"/> has not ended.</summary>
+    /// <summary>An earlier job in the same <see cref="EnqueueOptions.Group"/> has not finished.</summary>
     Group,
 
-    /// <summary>No running host has the handler.</summary>
+    /// <summary>No running host has a handler for the job.</summary>
     NoHost,
 
-    /// <summary>Each host with the handler is starting, stopping, paused or drained.</summary>
+    /// <summary>Every host that can handle the job is starting, stopping, paused or drained.</summary>
     NoReadyHost,
 
-    /// <summary>The hosts run as many jobs as their <c>JobQueueOptions.Concurrency</c> permits.</summary>
+    /// <summary>All hosts are at their <c>JobQueueOptions.Concurrency</c> limit.</summary>
     NoCapacity,
 
-    /// <summary>The results of ended jobs have filled the queue. They stay for <c>JobOptions.Retention</c>.</summary>
+    /// <summary>The queue is full of completed jobs' results, which are retained for <c>JobOptions.Retention</c>.</summary>
     NoSpace,
 
-    /// <summary>It may have ended the process of its last host, and the cluster cannot lose a further manager now.</summary>
+    /// <summary>The job may have crashed its last host, and is held back because losing another manager would break quorum.</summary>
     Quorum,
 
-    /// <summary>It may have ended the process of its last host, and must not share a host with another such job.</summary>
+    /// <summary>The job may have crashed its last host, and is being isolated from other suspected poison jobs.</summary>
     Quarantined,
 
-    /// <summary>It has lost three hosts. It fails if all of them have died, but one has neither returned nor been removed.</summary>
+    /// <summary>
+    /// Three hosts were lost while running the job. It fails if all three crashed, which is unknown until each rejoins or is removed.
+    /// </summary>
     LostHosts,
 
-    /// <summary>It is held back by <c>JobQueueOptions.Limits</c> or <c>JobOptions.MaxConcurrency</c>.</summary>
+    /// <summary>The job is held back by <c>JobQueueOptions.Limits</c> or <c>JobOptions.MaxConcurrency</c>.</summary>
     Limit,
 
-    /// <summary>The job of <see cref="EnqueueOptions.After"/> has not succeeded.</summary>
+    /// <summary>The job specified by <see cref="EnqueueOptions.After"/> has not succeeded.</summary>
     Predecessor,
 
-    /// <summary>The batch that it has started is not closed, or has jobs that have not ended.</summary>
+    /// <summary>The job is waiting for a batch that is still open or has unfinished jobs.</summary>
     Batch,
 }

@@ -4,25 +4,25 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>The ids of work and of claims, such as <c>job/mail</c> and <c>job/mail/order-7</c>. Thread-safe.</summary>
+/// <summary>Builds and parses work ids (<c>job/mail</c>) and claim ids (<c>job/mail/order-7</c>). Thread-safe.</summary>
 public static class ClaimIds
 {
-    /// <summary>The kind of the resources that contain a <see cref="WorkStatus"/>.</summary>
+    /// <summary>The resource kind that stores a <see cref="WorkStatus"/>.</summary>
     public const string WorkResourceKind = "swarm.ext.v1.work";
 
-    /// <summary>The id of the work that contains all locks.</summary>
+    /// <summary>The work id shared by all locks.</summary>
     public const string Locks = "lock/";
 
-    /// <summary>The suffix of the job kind that handles the failures of another one.</summary>
+    /// <summary>The suffix of a job kind that handles another kind's failures.</summary>
     public const string FailureSuffix = ".failed";
 
-    // In the order of WorkKind.
+    // Indexed by WorkKind.
     private static readonly string[] Prefixes = ["job/", "key/", "leader/", Locks];
 
-    /// <summary>Gets the id of work. Names ignore case.</summary>
+    /// <summary>Builds a work id. Names are case-insensitive.</summary>
     public static string OfWork(WorkKind kind, string name) => Prefixes[(int)kind] + name.ToLowerInvariant();
 
-    /// <summary>Gets the id of a claim. Keys are case-sensitive.</summary>
+    /// <summary>Builds a claim id. Keys are case-sensitive.</summary>
     public static string Of(string work, string key) => $"{work}/{key}";
 
     /// <summary>Gets the id of a claim.</summary>
@@ -31,7 +31,7 @@ public static class ClaimIds
     /// <summary>Gets the id of the claim that a command targets.</summary>
     public static string Of(ClaimCommand command) => Of(command.Work, command.Key);
 
-    /// <summary>Gets the kind of work from its id. Null if the id is not valid.</summary>
+    /// <summary>Gets the kind of work from its id, or null if the id is invalid.</summary>
     public static WorkKind? GetKind(string work)
     {
         for (int i = 0; i < Prefixes.Length; i++)
@@ -45,7 +45,7 @@ public static class ClaimIds
         return null;
     }
 
-    /// <summary>Gets the name of work from its id.</summary>
+    /// <summary>Extracts the name from a work id.</summary>
     public static string GetName(string work) => work[(work.IndexOf('/', StringComparison.Ordinal) + 1)..];
 
     /// <summary>Describes work for a message, for example "the job kind 'mail'".</summary>
@@ -68,7 +68,9 @@ public static class ClaimIds
             _ => Describe(claim.Work),
         };
 
-    /// <summary>Gets whether work can have a name. The names of job kinds and keyed work have no slash, so the id of each claim is unique.</summary>
+    /// <summary>
+    /// Determines whether a work name is valid. Job kinds and keyed work cannot contain a slash, which keeps claim ids unique.
+    /// </summary>
     public static bool IsValidName(WorkKind kind, string name) =>
         kind switch
         {
@@ -78,19 +80,19 @@ public static class ClaimIds
                 && name.All(static c => char.IsLetterOrDigit(c) || c is '-' or '_' or '.'),
         };
 
-    /// <summary>Says which names <see cref="IsValidName"/> accepts.</summary>
+    /// <summary>Describes the names that <see cref="IsValidName"/> accepts.</summary>
     public static string DescribeValidNames(WorkKind kind) =>
         kind == WorkKind.LeaderOnly
             ? $"1 to {ClaimLimits.MaxKeyLength} characters"
             : $"1 to {ClaimLimits.MaxNameLength} letters, digits, dots, hyphens and underscores";
 
-    /// <summary>Gets whether a text is a result of <see cref="OfWork"/> for a valid name.</summary>
+    /// <summary>Determines whether a string is a valid work id, as produced by <see cref="OfWork"/>.</summary>
     public static bool IsValidWork(string work)
     {
         string name = GetName(work);
         return GetKind(work) is { } kind && IsValidName(kind, name) && OfWork(kind, name) == work;
     }
 
-    /// <summary>Gets whether a text can be a key, the id of a job, a group or the name of a lock.</summary>
+    /// <summary>Determines whether a string is a valid key, job id, group or lock name.</summary>
     public static bool IsValidKey(string text) => ForeignText.IsPrintable(text, ClaimLimits.MaxKeyLength);
 }

@@ -99,7 +99,7 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         {
             try
             {
-                // The client repeats an interrupted call, and the leader executes it once.
+                // The client retries interrupted calls, and the leader deduplicates them.
                 using AsyncUnaryCall<ClaimResults> call = ClaimsApi.WriteAsync(batch, SwarmClient.AllowRetries(default));
                 ClaimResults response = await JobCalls.AwaitAsync(call.ResponseAsync, CancellationToken.None);
                 lock (_waiting)
@@ -112,7 +112,7 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
             }
             catch (Exception e)
             {
-                // The later commands would wait for the same outage, and must not overtake these.
+                // Fail the queued commands too: they would hit the same outage, and must not overtake this batch.
                 lock (_waiting)
                 {
                     while (_waiting.TryDequeue(out (ClaimCommand, TaskCompletionSource<ClaimResult> Response) failed))

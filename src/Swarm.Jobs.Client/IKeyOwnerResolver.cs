@@ -3,16 +3,18 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>Finds the web server of the owner of a key, for service discovery. Thread-safe.</summary>
+/// <summary>Resolves a key to its owner's web endpoint, for service discovery. Thread-safe.</summary>
 public interface IKeyOwnerResolver
 {
-    /// <summary>Gets the clock of the node.</summary>
+    /// <summary>Gets the node's clock.</summary>
     TimeProvider Time { get; }
 
-    /// <summary>Gets the time in which a key gets a new owner after the loss of its host.</summary>
+    /// <summary>Gets how long it takes to reassign a key after its host is lost.</summary>
     TimeSpan FailoverTime { get; }
 
-    /// <summary>Gets the scheme, the address and the port. It needs a call only if no owner is known.</summary>
-    /// <exception cref="SwarmException">NotFound: the key does not exist. Unavailable: it has no owner with a web server now.</exception>
+    /// <summary>Gets the owner's scheme, address and port. Makes a remote call only if the owner is unknown.</summary>
+    /// <exception cref="SwarmException">
+    /// NotFound: the key does not exist. Unavailable: it currently has no owner with a web server.
+    /// </exception>
     ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken);
 }

@@ -178,7 +178,7 @@ internal sealed partial class JobManager
                 throw UnknownJob(id);
             }
 
-            // A stored job was enqueued between the two reads, and is watched next.
+            // If the job is stored, it was enqueued between the two reads, so watch it again.
             if (!details.IsStored)
             {
                 return GetResult(details.Job, isArchived: true);

@@ -6,7 +6,7 @@ namespace Swarm.Jobs;
 /// <summary>Describes why a job, key or lock is waiting. Thread-safe.</summary>
 public static class WaitReasons
 {
-    /// <summary>Gets the words after "waits for". Empty if there is no reason.</summary>
+    /// <summary>Gets a phrase to follow "waits for", or an empty string if there is no reason.</summary>
     public static string Describe(WaitReason reason) =>
         reason switch
         {

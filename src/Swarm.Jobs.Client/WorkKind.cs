@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>The kinds of exclusive work inside applications.</summary>
+/// <summary>The kinds of exclusive work that an application can run.</summary>
 public enum WorkKind
 {
-    /// <summary>A queue of jobs. One host runs each job.</summary>
+    /// <summary>Queued jobs, each run by one host.</summary>
     Job,
 
-    /// <summary>A set of keys. One host owns each key.</summary>
+    /// <summary>A set of keys, each owned by one host.</summary>
     Keyed,
 
     /// <summary>Work that runs on one host at a time.</summary>
     LeaderOnly,
 
-    /// <summary>The locks of the cluster.</summary>
+    /// <summary>Cluster-wide locks.</summary>
     Lock,
 }

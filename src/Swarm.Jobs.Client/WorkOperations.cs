@@ -9,12 +9,12 @@ namespace Swarm.Jobs;
 /// <summary>Lists all work, and controls keys, leader-only work and locks. For jobs, see <see cref="IJobManager"/>.
 /// Thread-safe.</summary>
 /// <remarks>
-/// A claim is one job, key or caller of a lock. Leader-only work has one claim. Methods with the parameter <c>work</c> also have the
-/// errors of <see cref="ResolveAsync"/>. They throw InvalidArgument if this kind of work does not have the action.
+/// A claim is a job, key or lock request. Leader-only work has a single claim. Methods with a <c>work</c> parameter can also throw the same
+/// errors as <see cref="ResolveAsync"/>, and InvalidArgument if the kind of work does not support the action.
 /// </remarks>
 public class WorkOperations
 {
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for mocking. Override every member that the test uses.</summary>
     protected WorkOperations() { }
 
     internal WorkOperations(SwarmClient client) => Client = client;
@@ -25,9 +25,9 @@ public class WorkOperations
 
     private Claims.ClaimsClient ClaimsApi => new(Client.Invoker);
 
-    /// <summary>Lists all work, with the numbers of its claims and hosts.</summary>
+    /// <summary>Lists all work, with claim and host counts.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The job kinds, and then the other work, each in the order of the ids.</returns>
+    /// <returns>Job kinds followed by other work, each ordered by id.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<WorkSummary>> ListAsync(CancellationToken cancellationToken = default)
     {
@@ -39,7 +39,7 @@ public class WorkOperations
         WorkStatus[] byId = [.. response.Work.OrderBy(static w => w.Work, StringComparer.Ordinal)];
         foreach (WorkStatus status in byId.OrderBy(static w => ClaimIds.GetKind(w.Work) != WorkKind.Job))
         {
-            // A later version can have more kinds.
+            // Skip kinds introduced by newer versions.
             if (ClaimIds.GetKind(status.Work) is not { } kind)
             {
                 continue;
@@ -69,10 +69,10 @@ public class WorkOperations
         return all;
     }
 
-    /// <summary>Finds work by its id or its name. Both ignore case.</summary>
+    /// <summary>Finds work by id or name, ignoring case.</summary>
     /// <param name="work">An id such as <c>job/sendmail</c> or <c>lock/</c>, or a name such as <c>sendmail</c> or <c>locks</c>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="SwarmException">NotFound: the work does not exist. InvalidArgument: several kinds of work have this name.</exception>
+    /// <exception cref="SwarmException">NotFound: the work does not exist. InvalidArgument: the name is ambiguous.</exception>
     public virtual async Task<WorkSummary> ResolveAsync(string work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
@@ -101,13 +101,13 @@ public class WorkOperations
         return named[0];
     }
 
-    /// <summary>Lists the claims of one work, without their data.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="state">The state of the claims. Default: all states.</param>
-    /// <param name="limit">The maximum number of claims. Default: 0, which means all.</param>
-    /// <param name="after">The key after which the list begins. Default: empty, which means the first.</param>
+    /// <summary>Lists the claims for the specified work, without their data.</summary>
+    /// <param name="work">The work id or name.</param>
+    /// <param name="state">The state to filter by, or null for all states.</param>
+    /// <param name="limit">The maximum number of claims, or 0 for no limit.</param>
+    /// <param name="after">The key to start after, or empty to start at the beginning.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The claims, in the order of their keys. The name of a lock is in <see cref="Claim.Lock"/>.</returns>
+    /// <returns>The claims, ordered by key. Lock names are in <see cref="Claim.Lock"/>.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<Claim>> ListClaimsAsync(
         string work,
@@ -122,9 +122,9 @@ public class WorkOperations
         return await ReadClaimsAsync(found, state, limit, after, cancellationToken);
     }
 
-    /// <summary>Gets one claim. For a lock, this is the claim of its holder.</summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, the job's unique key, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <summary>Gets a claim. For a lock, returns the holder's claim.</summary>
+    /// <param name="work">The work id or name.</param>
+    /// <param name="key">The key, job's unique key or lock name. Leave empty for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The claim, with its data.</returns>
     /// <exception cref="SwarmException">
@@ -140,7 +140,7 @@ public class WorkOperations
     }
 
     /// <summary>Restarts a key or leader-only work now, skipping its backoff or quarantine. Has no effect while it is running.</summary>
-    /// <param name="work">The id or the name of the work.</param>
+    /// <param name="work">The work id or name.</param>
     /// <param name="key">The key. Empty for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">NotFound: the key does not exist. InvalidArgument: the work is a job kind.</exception>
@@ -155,13 +155,13 @@ public class WorkOperations
         await ExecuteAsync((await TargetKeyAsync(work, key, cancellationToken)).WithCancel(new()), cancellationToken);
 
     /// <summary>
-    /// Takes a claim from its holder, without a confirmation. A job fails, and other work gets its next holder. The code of the old holder
-    /// can still run, with a lower fencing token.
+    /// Revokes a claim without waiting for its holder to stop. A job fails, and other work is reassigned. The previous holder may keep
+    /// running with a stale fencing token.
     /// </summary>
-    /// <param name="work">The id or the name of the work.</param>
-    /// <param name="key">The key, the job's unique key, or the name of the lock. Default: empty, for leader-only work.</param>
+    /// <param name="work">The work id or name.</param>
+    /// <param name="key">The key, job's unique key or lock name. Leave empty for leader-only work.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
+    /// <returns>A task that completes when the change is committed.</returns>
     /// <exception cref="SwarmException">
     /// NotFound: the key does not exist, or nobody holds the lock. FailedPrecondition: the claim has no holder. PermissionDenied: the caller is
     /// a worker.
@@ -169,12 +169,13 @@ public class WorkOperations
     public virtual async Task RevokeAsync(string work, string key = "", CancellationToken cancellationToken = default) =>
         await RevokeClaimAsync(await GetClaimAsync(work, key, cancellationToken), cancellationToken);
 
-    /// <summary>Does the same as <see cref="RevokeAsync"/>, but only if the holder has not changed since the claim was read.</summary>
-    /// <param name="claim">A result of <see cref="GetClaimAsync"/> or <see cref="ListClaimsAsync"/>.</param>
+    /// <summary>Revokes a claim like <see cref="RevokeAsync"/>, but only if its holder has not changed since it was read.</summary>
+    /// <param name="claim">A claim returned by <see cref="GetClaimAsync"/> or <see cref="ListClaimsAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
+    /// <returns>A task that completes when the change is committed.</returns>
     /// <exception cref="SwarmException">
-    /// NotFound: the claim has ended. FailedPrecondition: it has no holder, or another one. PermissionDenied: the caller is a worker.
+    /// NotFound: the claim no longer exists. FailedPrecondition: it has no holder, or the holder changed. PermissionDenied: the caller is a
+    /// worker.
     /// </exception>
     public virtual Task RevokeClaimAsync(Claim claim, CancellationToken cancellationToken = default)
     {
@@ -182,11 +183,13 @@ public class WorkOperations
         return ExecuteAsync(Target(claim).WithFencingToken(claim.FencingToken).WithRevoke(new()), cancellationToken);
     }
 
-    /// <summary>Removes work that no host has. This deletes all its jobs, keys and checkpoints.</summary>
-    /// <param name="work">The id or the name of the work.</param>
+    /// <summary>Removes work that is no longer registered on any host, deleting all its jobs, keys and checkpoints.</summary>
+    /// <param name="work">The work id or name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the change is stored.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: a running host has the work. PermissionDenied: the caller is a worker.</exception>
+    /// <returns>A task that completes when the change is committed.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the work is registered on a running host. PermissionDenied: the caller is a worker.
+    /// </exception>
     public virtual Task RemoveAsync(string work, CancellationToken cancellationToken = default) =>
         ChangeWorkAsync(new ClaimCommand { RemoveWork = new() }, work, cancellationToken);
 
@@ -231,7 +234,7 @@ public class WorkOperations
         return held.Find(c => c.Lock.Name == name) ?? throw NotFound(locks, $"nobody holds the lock '{name}'");
     }
 
-    // The leader ignores some commands for an unknown key, so that they are idempotent. But an operator must notice a wrong key.
+    // For idempotency, the leader ignores some commands on unknown keys. Read the claim first so that a mistyped key is reported.
     private async Task<Claim> ReadClaimAsync(WorkSummary work, string key, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(key);

@@ -19,7 +19,7 @@ internal static class JobClaims
         return claim;
     }
 
-    /// <summary>Overwrites everything that a caller chooses for a job.</summary>
+    /// <summary>Overwrites all of a job's caller-supplied settings.</summary>
     public static void Apply(Claim claim, JobSpec spec)
     {
         claim.DelayMs = spec.DelayMs;
@@ -36,7 +36,7 @@ internal static class JobClaims
         job.IsKeyGenerated = spec.IsKeyGenerated;
     }
 
-    /// <summary>Gets whether no group, batch, schedule or other job waits for the end of a job.</summary>
+    /// <summary>Returns true if no group, batch, schedule or other job depends on this job's completion.</summary>
     public static bool IsIndependent(this Claim claim) =>
         claim.Job is { Group: "", Batch: "", HasFollowers: false, Next: null, Planned: null };
 
@@ -45,7 +45,7 @@ internal static class JobClaims
 
     public static bool IsKindOrQueuePaused(this WorkStatus kind) => kind.IsPaused || kind.IsQueuePaused;
 
-    /// <summary>Gets the number of processes that have died while they held a claim, or may have.</summary>
+    /// <summary>Counts the confirmed and possible process crashes that occurred while the claim was held.</summary>
     public static int CountLostHosts(this Claim claim) =>
         claim.Crashes is { } crashes ? crashes.DeadLeaseIds.Count + crashes.LostLeaseIds.Count : 0;
 }

@@ -14,13 +14,15 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds the job system to a node, or a job client to an application without one.</summary>
 public static class JobServiceCollectionExtensions
 {
-    /// <summary>Lets this node store and assign jobs, keys and locks while it leads. Every manager needs it if the cluster uses them.</summary>
+    /// <summary>
+    /// Lets this node store and assign jobs, keys and locks when it is the leader. Required on every manager if the cluster uses them.
+    /// </summary>
     /// <remarks><c>AddSwarmNode</c> calls this method, and so does adding a queue, keyed work or locks. Calling it again has no effect.</remarks>
     public static ISwarmBuilder AddJobs(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
 
-        // AddManagerFeature would also add an executor, and hide the mistake of a node that has nothing to do.
+        // AddManagerFeature would also register an executor, masking a misconfigured node that has nothing to run.
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, JobsFeature>());
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<LeaseOptions>, LeaseOptions.Validator>());
         builder.Services.AddOptions<LeaseOptions>().ValidateOnStart();

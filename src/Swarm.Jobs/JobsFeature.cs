@@ -78,7 +78,7 @@ public sealed class JobsFeature : ManagerFeature
     public override IReadOnlyList<Func<FeatureContext, IController>> Controllers =>
         [static context => new ClaimController(context.Managers)];
 
-    /// <summary>Gets no limit, because loading or deleting millions of jobs takes thousands of turns.</summary>
+    /// <summary>Unlimited, because loading or deleting millions of jobs takes thousands of turns.</summary>
     public override int MaxBusyTurns => int.MaxValue;
 
     /// <inheritdoc cref="LeaseRenewals.IsOfOnlyNode"/>
@@ -124,7 +124,7 @@ public sealed class JobsFeature : ManagerFeature
             return resource;
         }
 
-        // Other jobs can still depend on the end of a cancelled one.
+        // Keep a canceled job if other jobs depend on its completion.
         bool mustEnd = claim.Job is { Batch.Length: > 0 } or { HasFollowers: true } or { Next: not null };
         if (!ClaimRules.Of(claim.Work).IsInBackups || (claim.Stop == Stop.Cancel && !mustEnd))
         {

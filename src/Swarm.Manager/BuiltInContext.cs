@@ -5,16 +5,18 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>What a <see cref="BuiltInFeature"/> can use of a new manager. Use it only while the manager is created.</summary>
+/// <summary>
+/// The manager components available to a <see cref="BuiltInFeature"/>. Valid only while the manager is being constructed.
+/// </summary>
 internal sealed record BuiltInContext : ManagerContext
 {
     public BuiltInContext(ManagerContext context)
         : base(context) { }
 
-    /// <summary>Gets the managers of the cluster.</summary>
+    /// <summary>Gets the cluster's managers.</summary>
     public required ManagerGroup Group { get; init; }
 
-    /// <summary>Gets who may call each method.</summary>
+    /// <summary>Gets the roles allowed to call each method.</summary>
     public required FeatureRoles Roles { get; init; }
 
     /// <summary>Gets the scheduler's options, including the application's plugins.</summary>
@@ -23,12 +25,14 @@ internal sealed record BuiltInContext : ManagerContext
     /// <summary>Gets the service that sends requests to the nodes.</summary>
     public required NodeRequestsService NodeRequests { get; init; }
 
-    /// <summary>Gets or sets the function that waits for a log entry, and returns the state after it. Null if that is no longer known.</summary>
+    /// <summary>
+    /// Gets or sets the delegate that waits for a log entry and returns the resulting state, or null if it is no longer available.
+    /// </summary>
     public Func<ulong, CancellationToken, Task<StoreView?>> FindState { get; set; } = static (_, _) => Task.FromResult<StoreView?>(null);
 
-    /// <summary>Gets the gRPC services that only the leader executes. The other managers forward their calls.</summary>
+    /// <summary>Gets the gRPC services that run only on the leader. Other managers forward calls to it.</summary>
     public ServiceCatalog LeaderServices { get; } = new();
 
-    /// <summary>Gets the gRPC services that each manager executes itself.</summary>
+    /// <summary>Gets the gRPC services that every manager serves locally.</summary>
     public ServiceCatalog OwnServices { get; } = new();
 }

@@ -12,22 +12,22 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The data of a new cluster: the certificate authority, the join tokens, the identity of the first manager and the settings of networks.
-/// When the first manager becomes leader, it writes this data to the store if the store has no cluster yet. Immutable and thread-safe.
-/// Contains secrets.
+/// The initial state of a new cluster: its CA, join tokens, network settings and first manager's identity. The first manager writes it when
+/// it becomes leader, unless the store already has a cluster. Immutable and thread-safe. Contains secrets.
 /// </summary>
 public sealed class ClusterBootstrap
 {
     private readonly IReadOnlyList<ByteString> _networkSecrets;
 
-    /// <summary>Creates the data of a new cluster from existing keys and tokens.</summary>
-    /// <param name="clusterId">The id of the cluster. Certificates contain it as their organization.</param>
+    /// <summary>Creates bootstrap data from existing keys and tokens.</summary>
+    /// <param name="clusterId">The cluster ID, which certificates carry in their organization field.</param>
     /// <param name="ca">The certificate authority, with its private key.</param>
     /// <param name="workerToken">The join token for workers.</param>
     /// <param name="managerToken">The join token for managers.</param>
-    /// <param name="node">The certificate of the first manager's node.</param>
-    /// <exception cref="ArgumentException">The certificate is not a manager certificate of this cluster, or a token does not match the
-    /// authority.</exception>
+    /// <param name="node">The first manager's node certificate.</param>
+    /// <exception cref="ArgumentException">
+    /// The certificate is not a manager certificate for this cluster, or a token does not match the CA.
+    /// </exception>
     public ClusterBootstrap(string clusterId, ClusterCa ca, JoinToken workerToken, JoinToken managerToken, NodeCredentials node)
     {
         ArgumentException.ThrowIfNullOrEmpty(clusterId);
@@ -53,10 +53,10 @@ public sealed class ClusterBootstrap
         _networkSecrets = NetworkKeyRing.CreateSecrets(ca.CreateSecret);
     }
 
-    /// <summary>The id of the cluster.</summary>
+    /// <summary>The cluster ID.</summary>
     public string ClusterId { get; }
 
-    /// <summary>The certificate authority of the cluster.</summary>
+    /// <summary>The cluster's certificate authority.</summary>
     public ClusterCa Ca { get; }
 
     /// <summary>The join token for workers. Used only if the store has no cluster yet.</summary>
@@ -68,8 +68,8 @@ public sealed class ClusterBootstrap
     /// <summary>The certificate and private key of the first manager's node.</summary>
     public NodeCredentials Node { get; }
 
-    /// <summary>Creates the default spec of a new cluster. An application can change the result before the manager starts.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets a new copy of the default cluster spec, which can be modified before the manager starts.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterSpec DefaultSpec =>
         new()
@@ -90,34 +90,34 @@ public sealed class ClusterBootstrap
             EncryptionConfig = new EncryptionConfig(),
         };
 
-    /// <summary>The initial spec of the cluster. Default: <see cref="DefaultSpec"/>.</summary>
+    /// <summary>The initial cluster spec. The default is <see cref="DefaultSpec"/>.</summary>
     public ClusterSpec Spec { get; init; } = DefaultSpec;
 
     /// <summary>
-    /// The unlock key of the new cluster. If set, managers are locked from the start, and this overrides <see cref="Spec"/>. Default: null.
+    /// The cluster's unlock key. Setting it enables manager autolock from the start, regardless of <see cref="Spec"/>. The default is null.
     /// </summary>
     public UnlockKey? UnlockKey { get; init; }
 
-    /// <summary>The initial availability of the first manager's node. Default: active, so the node runs tasks.</summary>
+    /// <summary>The first manager's initial availability. The default is active, which lets it run tasks.</summary>
     public NodeSpec.Types.Availability Availability { get; init; } = NodeSpec.Types.Availability.Active;
 
     /// <summary>
-    /// The ranges from which networks get their IPv4 subnets, for example <c>10.20.0.0/16</c>.
-    /// Default: <see cref="AddressPoolRules.Default"/>.
+    /// The ranges from which IPv4 subnets are allocated, such as <c>10.20.0.0/16</c>. The default is
+    /// <see cref="AddressPoolRules.Default"/>.
     /// </summary>
     public IReadOnlyList<string> AddressPools { get; init; } = [AddressPoolRules.Default];
 
-    /// <summary>The prefix length of the subnets from <see cref="AddressPools"/>, from 8 to 29. Default: 24.</summary>
+    /// <summary>The prefix length of subnets allocated from <see cref="AddressPools"/>, from 8 to 29. The default is 24.</summary>
     public int SubnetSize { get; init; } = AddressPoolRules.DefaultSubnetSize;
 
-    /// <summary>The UDP port for traffic between tasks on different nodes, from 1024 to 49151. Default: 4789.</summary>
+    /// <summary>The UDP port for traffic between tasks on different nodes, from 1024 to 49151. The default is 4789.</summary>
     public int DataPathPort { get; init; } = (int)DataPath.DefaultPort;
 
-    /// <summary>Creates the data of a new cluster, with new keys, tokens and ids.</summary>
+    /// <summary>Creates bootstrap data with newly generated keys, tokens and IDs.</summary>
     /// <param name="issuer">Creates keys and certificates.</param>
-    /// <param name="ids">Creates the ids of the cluster and the node.</param>
-    /// <param name="time">The clock for the validity of certificates.</param>
-    /// <returns>The data that the first manager needs.</returns>
+    /// <param name="ids">Generates the cluster and node IDs.</param>
+    /// <param name="time">The clock used for certificate validity periods.</param>
+    /// <returns>The bootstrap data for the first manager.</returns>
     public static ClusterBootstrap Create(CertificateIssuer issuer, IIdGenerator ids, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(ids);
@@ -129,7 +129,7 @@ public sealed class ClusterBootstrap
         return new ClusterBootstrap(clusterId, ca, ca.CreateToken(), ca.CreateToken(), node);
     }
 
-    /// <summary>Checks the settings of networks.</summary>
+    /// <summary>Validates the network settings.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: a setting is not valid.</exception>
     internal void Validate()
     {

@@ -51,7 +51,7 @@ internal sealed class ExtensionFaults(ILogger logger)
     /// <summary>Removes an extension's failure, if any, because it recovered or this manager no longer runs it.</summary>
     public void Clear(string extension) => ImmutableInterlocked.Update(ref _problems, static (all, key) => all.Remove(key), extension);
 
-    // Message is virtual, so it is the application's code too.
+    // Message is virtual, so it can run application code that throws.
     private static string ReadMessage(Exception error)
     {
         try

@@ -12,7 +12,7 @@ public sealed class FeatureCaller
 
     internal FeatureCaller(ICallerIdentity identity) => _identity = identity;
 
-    /// <summary>Gets the node id, or the client id if the caller is not a node.</summary>
+    /// <summary>Gets the node ID, or the client ID if the caller is not a node.</summary>
     public string NodeId => _identity.NodeId;
 
     /// <summary>Gets the role under which the call was authorized.</summary>

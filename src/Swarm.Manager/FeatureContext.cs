@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A <see cref="ManagerFeature"/>'s access to its manager. Valid until that manager stops. Thread-safe.</summary>
+/// <summary>Gives a <see cref="ManagerFeature"/> access to its manager. Valid until that manager stops. Thread-safe.</summary>
 public sealed class FeatureContext
 {
     /// <summary>The <see cref="SwarmException.Reason"/> when the cluster can no longer tell whether a retried call was applied.</summary>
@@ -86,8 +86,8 @@ public sealed class FeatureContext
         (forwardToLeader ? _manager.LeaderServices : _manager.OwnServices).Add(binder.Build());
     }
 
-    /// <summary>Adds work that starts and stops with the manager, whether or not it leads.</summary>
-    /// <param name="start">Starts the work and returns immediately. An exception fails the manager's start.</param>
+    /// <summary>Adds background work that starts and stops with the manager, whether or not it is the leader.</summary>
+    /// <param name="start">Starts the work and returns immediately. If it throws, the manager fails to start.</param>
     /// <param name="stop">Stops the work. Called even if it never started. An exception is logged.</param>
     /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
     public void AddBackgroundWork(Action start, Func<ValueTask> stop)
@@ -230,7 +230,7 @@ public sealed class FeatureContext
         return GetRunning<TController>();
     }
 
-    /// <summary>Waits for a quorum to confirm that this manager still leads, without writing to disk.</summary>
+    /// <summary>Waits for a quorum to confirm that this manager is still the leader, without writing to disk.</summary>
     /// <param name="term">An earlier value of <see cref="LeadingTerm"/>.</param>
     /// <param name="maxDelay">How long the check may wait to share a round trip. Zero starts it immediately.</param>
     /// <exception cref="SwarmException">Leadership could not be confirmed.</exception>
@@ -264,7 +264,7 @@ public sealed class FeatureContext
             _feature
         );
 
-    /// <summary>Collects the feature's crash suspects, and adds each controller that could not report to a list.</summary>
+    /// <summary>Collects the nodes running work suspected of causing crashes, and lists any controllers that could not report.</summary>
     internal void ReportSuspects(IControllerContext context, SuspectNodes nodes, List<string> incomplete)
     {
         foreach (IsolatedController? controller in _controllers)

@@ -4,8 +4,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Implemented by one of a feature's <see cref="ManagerFeature.Controllers"/> if its work can crash the application's process. The
-/// orchestrator then keeps suspect in-process replicas away from the feature's suspects, so that a crash is blamed on the right one.
+/// Implemented by a controller in <see cref="ManagerFeature.Controllers"/> whose work can crash the process. The orchestrator keeps
+/// in-process replicas suspected of causing crashes apart from the feature's suspect work, so that the next crash identifies the culprit.
 /// </summary>
 public interface ISuspectSource : IController
 {

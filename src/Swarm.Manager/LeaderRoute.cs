@@ -5,21 +5,21 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Finds the route to the current leader, for calls that this manager makes itself. Thread-safe.</summary>
+/// <summary>Provides the route to the current leader for calls that originate on this manager. Thread-safe.</summary>
 internal interface ILeaderRoutes
 {
     /// <summary>Raised after the leader has changed. Handlers must return immediately.</summary>
     event EventHandler? Changed;
 
-    /// <summary>The route. Null if there is no leader.</summary>
+    /// <summary>Gets the current route, or null if there is no leader.</summary>
     LeaderRoute? Current { get; }
 
-    /// <summary>Waits before the next attempt to call the leader, or until a token is cancelled. Does not throw.</summary>
+    /// <summary>Waits before retrying a call to the leader. Returns early, without throwing, if the token is canceled.</summary>
     Task PauseAsync(CancellationToken end);
 }
 
 /// <summary>
-/// The route of calls during one leadership term: to this manager, or to another manager over a separate connection. Thread-safe.
+/// The route to the leader for one leadership term, either local or over a dedicated connection to another manager. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaderRoute : IAsyncDisposable
@@ -40,13 +40,13 @@ public sealed class LeaderRoute : IAsyncDisposable
 
     internal bool IsLocal => _connection is null;
 
-    /// <summary>Gets whether the route leads to a manager that passes the calls on to the leader.</summary>
+    /// <summary>Gets whether calls go through another manager that forwards them to the leader.</summary>
     internal bool IsDetour { get; init; }
 
-    /// <summary>Gets the action that checks whether the connection is still alive. It returns immediately.</summary>
+    /// <summary>Gets a non-blocking callback that checks whether the connection is still alive.</summary>
     internal Action Probe { get; init; } = static () => { };
 
-    /// <summary>True if the leader is a SwarmKit manager, so that the sessions of nodes must be forwarded to it.</summary>
+    /// <summary>Gets or sets whether the leader is a SwarmKit manager, in which case node sessions must be forwarded to it.</summary>
     internal bool ServesAllNodes
     {
         get => Volatile.Read(ref field);
@@ -55,16 +55,16 @@ public sealed class LeaderRoute : IAsyncDisposable
 
     internal CallInvoker Invoker => _connection!.Invoker;
 
-    /// <summary>Cancelled when there is a new leader. Streams must then be opened again.</summary>
+    /// <summary>Canceled when the leader changes and streams must be reopened.</summary>
     internal CancellationToken StreamsEnd { get; }
 
-    /// <summary>Cancelled when calls must no longer wait for responses of this former leader.</summary>
+    /// <summary>Canceled when calls should stop waiting for the former leader to respond.</summary>
     internal CancellationToken CallsEnd { get; }
 
-    /// <summary>Ends all streams, because there is a new leader.</summary>
+    /// <summary>Cancels all streams after a leader change.</summary>
     internal void End() => _streams.Cancel();
 
-    /// <summary>Ends all calls in progress and closes the connection.</summary>
+    /// <summary>Cancels all in-flight calls and closes the connection.</summary>
     public async ValueTask DisposeAsync()
     {
         _streams.Cancel();
@@ -74,7 +74,7 @@ public sealed class LeaderRoute : IAsyncDisposable
             await _connection.DisposeAsync();
         }
 
-        // Calls in progress can still read the tokens after this.
+        // In-flight calls can still read the tokens after disposal.
         _streams.Dispose();
         _calls.Dispose();
     }

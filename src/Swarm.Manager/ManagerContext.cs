@@ -7,18 +7,18 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The store and the other shared objects of one manager. Its parts use them and add themselves to <see cref="Parts"/>.</summary>
-/// <param name="Options">The options of the manager.</param>
-/// <param name="NodeId">The id of the manager's node.</param>
-/// <param name="Writer">The writer of the store.</param>
-/// <param name="Admission">The only way to change the spec of a service.</param>
+/// <summary>The store and other objects shared by a manager's components, which register themselves in <see cref="Parts"/>.</summary>
+/// <param name="Options">The manager options.</param>
+/// <param name="NodeId">The manager's node ID.</param>
+/// <param name="Writer">The store writer.</param>
+/// <param name="Admission">The admission pipeline that every service spec change must go through.</param>
 /// <param name="Faults">Reports failing extensions to the log and the health check.</param>
-/// <param name="Statuses">The managers of the cluster and their status.</param>
-/// <param name="Parts">The parts that start and stop with the manager.</param>
-/// <param name="Mailboxes">Creates mailboxes. Also provides the clock.</param>
-/// <param name="Random">Creates seeds. Use it only while the manager is created.</param>
+/// <param name="Statuses">The cluster's managers and their status.</param>
+/// <param name="Parts">The components that start and stop with the manager.</param>
+/// <param name="Mailboxes">Creates mailboxes and provides the clock.</param>
+/// <param name="Random">Generates seeds. Use it only during manager construction.</param>
 /// <param name="Loggers">Creates loggers.</param>
-/// <param name="Ids">Creates ids of sessions and subscriptions.</param>
+/// <param name="Ids">Generates session and subscription IDs.</param>
 /// <param name="Issuer">Signs certificates.</param>
 internal record ManagerContext(
     SwarmManagerOptions Options,
@@ -43,14 +43,14 @@ internal record ManagerContext(
 
     public ILogger CreateLogger<T>() => Loggers.CreateLogger<T>();
 
-    /// <summary>Runs a new built-in reactor in each leadership term of this manager.</summary>
+    /// <summary>Registers a built-in reactor, which is recreated for each leadership term.</summary>
     public void AddReactor(Mailbox mailbox, Func<IReactor> create) =>
         Parts.Add(new ReactorRunner(mailbox.Name, create, Writer, mailbox, Faults));
 }
 
 /// <summary>
-/// Everything that starts and stops with a manager. The items start, and later stop, in the order in which they were added. So connections
-/// to other managers close before the services that use them. Not thread-safe.
+/// The components that start and stop with a manager. Both happen in registration order, so connections to other managers close before the
+/// services that use them. Not thread-safe.
 /// </summary>
 internal sealed class StartStopList : IAsyncDisposable
 {
@@ -58,7 +58,7 @@ internal sealed class StartStopList : IAsyncDisposable
 
     /// <summary>Adds an item.</summary>
     /// <param name="start">Starts the item. It must return immediately.</param>
-    /// <param name="stop">Stops the item, also if it was not started.</param>
+    /// <param name="stop">Stops the item. Called even if it never started.</param>
     public void Add(Action start, Func<ValueTask> stop) => _items.Add((start, stop));
 
     public T Add<T>(T item)
@@ -79,9 +79,9 @@ internal sealed class StartStopList : IAsyncDisposable
     }
 }
 
-/// <summary>A service that works from the start of the manager until it is disposed.</summary>
+/// <summary>A service that runs from manager startup until it is disposed.</summary>
 internal interface IStartable : IAsyncDisposable
 {
-    /// <summary>Starts the work, and returns immediately.</summary>
+    /// <summary>Starts the service without blocking.</summary>
     void Start();
 }

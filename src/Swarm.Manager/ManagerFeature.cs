@@ -56,7 +56,9 @@ public abstract class ManagerFeature
     /// <summary>Adds services and background work. Called each time the node starts as a manager; an exception fails that start.</summary>
     public virtual void Configure(FeatureContext context) { }
 
-    /// <summary>Creates a dry run that compiles this feature's code on a second core while a single host starts. Default: null.</summary>
+    /// <summary>
+    /// Creates a dry run that JIT-compiles this feature's code on a second core during single-host startup. Returns null by default.
+    /// </summary>
     /// <param name="caller">A placeholder identity for the scratch store's only node.</param>
     /// <remarks>
     /// Called at most once per process, and only on hosts with a host feature. The dry run must have no effects outside the scratch store.

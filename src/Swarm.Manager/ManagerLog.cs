@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Log messages of a manager. Event ids and names are part of the public contract: you can add events, but do not change existing events.
+/// Manager log messages. Event IDs and names are part of the public contract, so add new events instead of changing existing ones.
 /// </summary>
 internal static partial class ManagerLog
 {

@@ -3,14 +3,14 @@ using Swarm.Api;
 
 namespace Swarm.Manager;
 
-/// <summary>A manager of the cluster and its current status.</summary>
-/// <param name="NodeId">The id of the manager's node.</param>
-/// <param name="Addr">The address at which other nodes reach the manager, as HOST:PORT.</param>
+/// <summary>Describes a cluster manager and its current status.</summary>
+/// <param name="NodeId">The manager's node ID.</param>
+/// <param name="Addr">The manager's advertised address, as HOST:PORT.</param>
 /// <param name="IsLeader">True if the manager is the leader.</param>
 /// <param name="Reachability">
-/// Whether the manager is reachable. Unknown if it responds, but cannot vote yet: the cluster cannot rely on it.
+/// Whether the manager is reachable. Reported as unknown if it responds but cannot vote yet, since the cluster cannot rely on it.
 /// </param>
-/// <param name="RaftId">The Raft id of the manager. 0 without a replicated log.</param>
+/// <param name="RaftId">The manager's Raft ID, or 0 if there is no replicated log.</param>
 public sealed record ManagerMember(
     string NodeId,
     string Addr,
@@ -19,7 +19,7 @@ public sealed record ManagerMember(
     ulong RaftId = 0
 )
 {
-    /// <summary>True if the manager is still joining. Then it cannot vote, and does not count for the majority.</summary>
+    /// <summary>Gets whether the manager is still joining, in which case it cannot vote and does not count toward quorum.</summary>
     public bool IsLearner { get; init; }
 
     /// <summary>Creates the status message that the API reports for this manager.</summary>

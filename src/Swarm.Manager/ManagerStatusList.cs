@@ -6,22 +6,23 @@ using Swarm.Api.Objects;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The current managers of the cluster and their status. The list is not part of the replicated state: each manager updates its own list.
-/// Thread-safe.
+/// The cluster's current managers and their status. Each manager maintains this list locally; it is not replicated. Thread-safe.
 /// </summary>
 public sealed class ManagerStatusList
 {
-    /// <summary>The weight of a manager that is not reachable, or cannot vote yet. Agents of SwarmKit then prefer other managers.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// The weight given to a manager that is unreachable or cannot vote yet, so that SwarmKit agents prefer other managers.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int MissingWeight = 1;
 
     private volatile IReadOnlyList<ManagerMember> _members = [];
 
-    /// <summary>Raised after the list changed, on the thread that changed the list.</summary>
+    /// <summary>Raised after the list changes, on the thread that changed it.</summary>
     public event EventHandler? Changed;
 
-    /// <summary>The managers of the cluster.</summary>
+    /// <summary>Gets the cluster's managers.</summary>
     public IReadOnlyList<ManagerMember> Members => _members;
 
     /// <summary>Replaces the list.</summary>
@@ -36,10 +37,10 @@ public sealed class ManagerStatusList
         }
     }
 
-    /// <summary>Adds the manager status to a node, for responses of the API.</summary>
+    /// <summary>Adds the manager status to a node for use in API responses.</summary>
     /// <param name="node">The stored node.</param>
-    /// <returns>A copy of the node with the status. If the node is not a manager, the node itself.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <returns>A copy of the node with the status, or the original if it is not a manager.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Node WithManagerStatus(Node node)
     {
@@ -48,8 +49,8 @@ public sealed class ManagerStatusList
         return member is null ? node : node.WithManagerStatus(member.ToStatus());
     }
 
-    /// <summary>Converts a list to the form that workers receive.</summary>
-    /// <returns>All managers. The reachable ones have equal weights.</returns>
+    /// <summary>Converts managers to the weighted peer list sent to workers.</summary>
+    /// <returns>All managers, with the reachable ones weighted equally.</returns>
     internal static IReadOnlyList<WeightedPeer> ToPeers(IReadOnlyList<ManagerMember> members)
     {
         const int Weight = 10;

@@ -7,7 +7,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that carries the requests for a node and the content of its networks on one stream. Thread-safe.</summary>
+/// <summary>The gRPC service that multiplexes a node's requests and network updates over one stream. Thread-safe.</summary>
 internal sealed class NodeStreamService(NodeRequestsService nodeRequests, NetworksService networks, Mailbox mailbox)
     : NodeStream.NodeStreamBase
 {
@@ -55,7 +55,7 @@ internal sealed class NodeStreamService(NodeRequestsService nodeRequests, Networ
             }
         }
 
-        // The first part that ends decides the status, and ends the others.
+        // The first part to finish determines the call's status and cancels the others.
         async Task RunPartAsync(Task part)
         {
             try

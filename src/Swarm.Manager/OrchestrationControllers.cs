@@ -6,16 +6,15 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Creates the controllers of a manager.</summary>
+/// <summary>Creates a manager's controllers.</summary>
 internal static class OrchestrationControllers
 {
     /// <summary>
-    /// Creates all controllers, in the order in which the writer runs them. A new service gets its tasks, and the tasks get their nodes, in
-    /// one turn.
+    /// Creates all controllers in execution order. The order lets a new service's tasks be created and scheduled in a single turn.
     /// </summary>
-    /// <param name="options">The options. Null means the defaults. Later changes of this object have no effect.</param>
+    /// <param name="options">The options to copy, or null to use the defaults.</param>
     /// <returns>A factory for each controller. The writer calls the factories when a leadership term starts.</returns>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static IReadOnlyList<Func<IController>> Default(OrchestrationOptions? options = null)
     {
         options = options?.Copy() ?? new OrchestrationOptions();
@@ -52,14 +51,13 @@ internal static class OrchestrationControllers
         static bool IsWorkload(IStoreObject stored) => stored is Service or ClusterTask or Volume;
     }
 
-    /// <summary>Creates the same controllers as <see cref="Default(OrchestrationOptions)"/>, with more placement plugins.</summary>
+    /// <summary>Creates the same controllers as <see cref="Default(OrchestrationOptions)"/>, with additional placement plugins.</summary>
     /// <param name="plugins">
-    /// The plugins. They run after the plugins in the options. Register the same plugins on all managers, because each of them can become
-    /// the leader.
+    /// The plugins to run after those in the options. Register the same plugins on every manager, since any of them can become the leader.
     /// </param>
-    /// <param name="options">The options. Null means the defaults. Later changes of this object have no effect.</param>
+    /// <param name="options">The options to copy, or null to use the defaults.</param>
     /// <returns>A factory for each controller. The writer calls the factories when a leadership term starts.</returns>
-    /// <exception cref="ArgumentException">An option is out of its range, or a plugin has an invalid name or weight.</exception>
+    /// <exception cref="ArgumentException">An option is out of range, or a plugin has an invalid name or weight.</exception>
     public static IReadOnlyList<Func<IController>> Default(IReadOnlyList<IPlacementPlugin> plugins, OrchestrationOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(plugins);

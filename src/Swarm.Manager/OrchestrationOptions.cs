@@ -4,47 +4,48 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager;
 
-/// <summary>Timeouts and defaults of the controllers.</summary>
+/// <summary>Timeouts and defaults for the orchestration controllers.</summary>
 internal sealed class OrchestrationOptions
 {
     /// <summary>Gets or sets how long a replacement waits for the old task to stop.</summary>
-    /// <value>Default 1 minute; at least 0.</value>
+    /// <value>The default is 1 minute. Must not be negative.</value>
     public TimeSpan OldTaskStopTimeout { get; set; } = SwarmDefaults.OldTaskStopTimeout;
 
     /// <summary>
-    /// Gets or sets how long an update waits until a new task runs. After this time the task counts as failed, and the failure action of
-    /// the update applies.
+    /// Gets or sets how long an update waits for a new task to start running before counting it as failed and applying the failure action.
     /// </summary>
-    /// <value>Default 10 minutes; more than 0.</value>
+    /// <value>The default is 10 minutes. Must be positive.</value>
     public TimeSpan UpdateStartTimeout { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Gets or sets the number of tasks to keep for each slot, or for each node of a global service. Used if the cluster has no value. A
-    /// negative value keeps all tasks.
+    /// Gets or sets the number of tasks to retain per slot (per node for global services) when the cluster doesn't specify a limit. A
+    /// negative value retains all tasks.
     /// </summary>
-    /// <value>Default 5.</value>
+    /// <value>The default is 5.</value>
     public long TaskHistoryRetentionLimit { get; set; } = SwarmDefaults.TaskHistoryRetentionLimit;
 
-    /// <summary>Gets or sets the number of specs to keep in the history of each service. The oldest are removed first.</summary>
-    /// <value>Default 10; at least 2.</value>
+    /// <summary>Gets or sets the number of spec revisions to retain per service. The oldest are removed first.</summary>
+    /// <value>The default is 10. Must be at least 2.</value>
     public int MaxServiceRevisions { get; set; } = 10;
 
-    /// <summary>Gets or sets the options for the selection of nodes.</summary>
-    /// <value>Default: the same values as in SwarmKit.</value>
+    /// <summary>Gets or sets the task placement options.</summary>
+    /// <value>The defaults match SwarmKit's.</value>
     public PlacementOptions Placement { get; set; } = new();
 
-    /// <summary>Gets or sets the receiver of <see cref="PlacementOptions.OnPluginError"/>, which the scheduler drives.</summary>
+    /// <summary>
+    /// Gets or sets the retry tracker that receives <see cref="PlacementOptions.OnPluginError"/> and is driven by the scheduler.
+    /// </summary>
     public PluginRetries? PluginRetries { get; set; }
 
     /// <summary>Gets or sets whether task and network controllers start on first use. See <see cref="OnDemandController"/>.</summary>
     public bool StartsOnDemand { get; set; }
 
-    /// <summary>Gets or sets the rules for the specs that controllers write.</summary>
-    /// <value>Default: the rules of a manager without features.</value>
+    /// <summary>Gets or sets the admission rules for specs written by controllers.</summary>
+    /// <value>Defaults to the rules for a manager with no features.</value>
     public ServiceAdmission Admission { get; set; } = new([], new ManagerStatusList());
 
-    /// <summary>Checks the values of all options.</summary>
-    /// <exception cref="ArgumentException">A value is out of its range. The message contains the name of the option.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">The option named in the message is out of range.</exception>
     internal void Validate()
     {
         if (OldTaskStopTimeout < TimeSpan.Zero)

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The resource kinds that only their feature may write, as one manager sees them. Thread-safe.</summary>
+/// <summary>A manager's view of the resource kinds that only their owning feature may write. Thread-safe.</summary>
 /// <remarks>
 /// Unless a feature is built in, its rules are also stored as labels on the kind's <see cref="Extension"/>, so that a manager without the
 /// feature can enforce them.
@@ -70,7 +70,7 @@ internal sealed class ReservedKinds
     /// <summary>Gets the feature that owns a resource, if this manager has it.</summary>
     public ManagerFeature? FindFeature(Resource resource) => _kinds.TryGetValue(resource.Kind, out var known) ? known.Owner : null;
 
-    /// <summary>Gets a kind or a resource as a backup contains it. Null if the backup omits it.</summary>
+    /// <summary>Converts a kind or resource to its backup form, or returns null if it is excluded from backups.</summary>
     public IStoreObject? ToBackup(IStoreReader state, IStoreObject o)
     {
         var resource = o as Resource;
@@ -91,7 +91,9 @@ internal sealed class ReservedKinds
         return isPrivate || Has(stored, PrivateLabel) ? resource.WithPayload(null) : resource;
     }
 
-    /// <summary>Names the features that have resources in a state but are missing from this manager. Empty if there are none.</summary>
+    /// <summary>
+    /// Lists the features that have stored resources but aren't installed on this manager, or returns an empty string if there are none.
+    /// </summary>
     public string DescribeMissing(IStoreReader state)
     {
         IEnumerable<string> missing = state
@@ -103,7 +105,7 @@ internal sealed class ReservedKinds
         return ForeignText.Clean(string.Join(", ", missing.Take(MaxNamedFeatures)));
     }
 
-    /// <summary>Stores a kind with its current rules, and returns it. Null if it does not belong to the feature.</summary>
+    /// <summary>Stores a kind with its current rules and returns it, or returns null if the feature doesn't own the kind.</summary>
     public Extension? Define(IStoreTransaction tx, string kind, ManagerFeature feature)
     {
         if (!_kinds.TryGetValue(kind, out var known) || known.Owner != feature || known.Rules.Name != kind)

@@ -8,8 +8,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Collects the nodes that are running crash suspects, and decides whether the cluster can afford to lose another one. Create an
-/// instance for each placement decision. Instances are not thread-safe.
+/// Tracks the nodes running work suspected of crashing its host, and decides whether the cluster can afford to lose another node. Create an
+/// instance for each placement decision. Not thread-safe.
 /// </summary>
 public sealed class SuspectNodes
 {
@@ -67,7 +67,7 @@ public sealed class SuspectNodes
         && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined } crashes
         && crashes.LastCrashMs == task.Meta.CreatedAt.ToDateTimeOffset().ToUnixTimeMilliseconds();
 
-    /// <summary>Gets an opaque id of a node's application build, to store with a suspect. Empty if it is unknown.</summary>
+    /// <summary>Gets an opaque ID for a node's application build, to store with a suspect, or an empty string if it is unknown.</summary>
     public static string GetBuild(Node? node) =>
         node?.Description?.Engine?.Labels.GetValueOrDefault(NodeVersions.BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
 
@@ -106,7 +106,7 @@ public sealed class SuspectNodes
     /// <remarks>If <see cref="IsQuorumLossPermanent"/>, every node with a suspect on probation is assumed to crash too.</remarks>
     /// <param name="nodeId">The node that would run the suspect.</param>
     /// <param name="hasOtherNodes">Whether any other node could run it.</param>
-    /// <param name="alsoAtRisk">The ids of further nodes to treat as if they had a suspect on probation.</param>
+    /// <param name="alsoAtRisk">The IDs of additional nodes to treat as having a suspect on probation.</param>
     public bool CanLose(string nodeId, bool hasOtherNodes, IEnumerable<string> alsoAtRisk)
     {
         ArgumentNullException.ThrowIfNull(nodeId);
@@ -125,7 +125,8 @@ public sealed class SuspectNodes
 
     internal bool AllowsTrial(string nodeId) => !_closedToTrials.Contains(nodeId);
 
-    // A machine without a volume returns as a worker. Until its promotion, it is the only host that the cluster could afford to lose.
+    // A manager with no persistent volume comes back as a worker. Until it is promoted, it is the only host the cluster could afford to
+    // lose.
     private bool IsReplacementManager(Node node) =>
         !_present.Contains(node.Id)
         && !node.SeemsLost()
@@ -147,7 +148,8 @@ public sealed class SuspectNodes
             return true;
         }
 
-        // A small cluster gets no safer once it is complete. But two ephemeral managers wait for a third, and a single one for its workers.
+        // Waiting doesn't make a small cluster safer once all its managers are present. Ephemeral managers are the exception: a pair waits
+        // for a third, and a lone manager defers to its workers.
         return _managers.Count < MinManagersForALoss
             && _present.Count == _managers.Count
             && (!IsQuorumLossPermanent || (_managers.Count == 1 && !hasOtherNodes));

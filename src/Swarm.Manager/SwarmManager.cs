@@ -20,9 +20,9 @@ using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 namespace Swarm.Manager;
 
 /// <summary>
-/// A manager of a cluster: the store, the controllers, and all gRPC services for nodes and users. It opens no ports: serve
-/// <see cref="RemoteServices"/> and <see cref="LocalServices"/> with an <c>RpcServer</c> or an in-memory network. The leader assigns tasks,
-/// signs certificates and forwards logs. Thread-safe.
+/// A cluster manager, which hosts the store, the controllers, and the gRPC services for nodes and users. The leader assigns tasks, signs
+/// certificates and forwards logs. This class opens no ports: serve <see cref="RemoteServices"/> and <see cref="LocalServices"/> with an
+/// <c>RpcServer</c> or an in-memory network. Thread-safe.
 /// </summary>
 public sealed class SwarmManager : IAsyncDisposable
 {
@@ -48,18 +48,21 @@ public sealed class SwarmManager : IAsyncDisposable
     private volatile bool _hasKnownLeader;
 
     /// <summary>Creates a manager. Call <see cref="StartAsync"/> to start it.</summary>
-    /// <param name="options">Settings of the manager. The constructor checks them.</param>
-    /// <param name="consensus">The replicated log with the cluster state. The manager starts it. Dispose it after the manager.</param>
-    /// <param name="nodeId">The id of this manager's node.</param>
-    /// <param name="bootstrap">The data of the new cluster. Used only if the log contains no cluster yet. Null for a manager that joined an
-    /// existing cluster.</param>
-    /// <param name="mailboxes">Creates the mailboxes that run all work of the manager. Also provides the clock.</param>
-    /// <param name="ids">Creates ids of sessions and subscriptions. Ids of stored objects come from the seed.</param>
+    /// <param name="options">The manager options, which are validated here.</param>
+    /// <param name="consensus">
+    /// The replicated log that holds the cluster state. The manager starts it, but the caller must dispose it after the manager.
+    /// </param>
+    /// <param name="nodeId">This manager's node ID.</param>
+    /// <param name="bootstrap">
+    /// The initial data for a new cluster, or null when joining an existing one. Ignored if the log already contains a cluster.
+    /// </param>
+    /// <param name="mailboxes">Provides the clock and the mailboxes that run all of the manager's work.</param>
+    /// <param name="ids">Generates session and subscription IDs. Stored object IDs are derived from the seed instead.</param>
     /// <param name="issuer">Signs certificates.</param>
-    /// <param name="seed">Seed for all random numbers that are not secret.</param>
-    /// <param name="loggers">Creates the loggers. Default: no logs.</param>
+    /// <param name="seed">The seed for all non-cryptographic random numbers.</param>
+    /// <param name="loggers">The logger factory, or null to disable logging.</param>
     /// <exception cref="ArgumentException">A setting is missing or out of range.</exception>
-    /// <exception cref="SwarmException">The settings of networks in the data of the new cluster are not valid.</exception>
+    /// <exception cref="SwarmException">The network settings in the bootstrap data are invalid.</exception>
     public SwarmManager(
         SwarmManagerOptions options,
         ManagerConsensus consensus,
@@ -108,7 +111,7 @@ public sealed class SwarmManager : IAsyncDisposable
         RemoteServices = _group.ToRemoteServices(services);
     }
 
-    /// <summary>Gets new instances of the features that every manager has. Their rules and parts run in this order.</summary>
+    /// <summary>Gets new instances of the built-in features, in the order their rules and components run.</summary>
     internal static IReadOnlyList<ManagerFeature> DefaultFeatures =>
         [
             new ControlApiFeature(),
@@ -134,50 +137,59 @@ public sealed class SwarmManager : IAsyncDisposable
     internal static string Version =>
         typeof(SwarmManager).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "";
 
-    /// <summary>The writer of this manager's store. All changes go through this writer.</summary>
-    /// <remarks>Only for other Swarm packages: its commands bypass validation. Applications use a controller or the client.</remarks>
+    /// <summary>Gets the writer through which all store changes are made.</summary>
+    /// <remarks>
+    /// Intended for use only by other Swarm packages, because it bypasses validation. Applications should use a controller or the client.
+    /// </remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public StoreWriter Writer { get; }
 
-    /// <summary>Gets the replicated log of this manager.</summary>
+    /// <summary>Gets this manager's replicated log.</summary>
     public ManagerConsensus Consensus { get; }
 
-    /// <summary>Adds and removes managers while this manager is the leader.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the membership API, which adds and removes managers while this one is the leader.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IManagerMembership Membership => _group.Membership;
 
-    /// <summary>The managers of the cluster and their status. </summary>
+    /// <summary>Gets the cluster's managers and their status.</summary>
     public ManagerStatusList ManagerStatuses { get; } = new();
 
     /// <summary>
-    /// The time since which this manager knows no leader, for example because the managers have lost their majority. Null if there is a
-    /// leader. Meanwhile, <see cref="StoreWriter.Committed"/> of the writer contains the last state that this manager has received.
+    /// Gets when this manager was left without a leader (for example, through quorum loss), or null if it has one. Without a leader,
+    /// <see cref="StoreWriter.Committed"/> holds the last known state.
     /// </summary>
     public DateTimeOffset? NoLeaderSince => _group.NoLeaderSince;
 
-    /// <summary>Names the managers that are missing for a leader, and says what to do. Empty unless the quorum is lost.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets a message that names the missing managers and explains how to restore quorum, or an empty string if quorum isn't lost.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string QuorumAdvice => _group.QuorumAdvice;
 
-    /// <summary>Describes the broken path while this manager's calls take a detour to the leader. Empty otherwise.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets a description of the broken link if this manager can reach the leader only indirectly; otherwise, an empty string.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string DetourProblem => _group.DetourProblem;
 
     /// <summary>Gets whether this manager is catching up from the leader's snapshot.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsInstallingSnapshot => _group.IsInstallingSnapshot;
 
-    /// <summary>Says why the state of this manager cannot be trusted, and what to do. Empty if the last checks have found nothing.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets a message explaining why this manager's state can't be trusted and how to fix it, or an empty string if the latest checks
+    /// passed.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string StateProblem => _stateCheck.Problem;
 
-    /// <summary>Says that the clock of this manager is wrong. Empty if it agrees with the other managers.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets a description of this manager's clock skew, or an empty string if its clock agrees with the other managers.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string ClockProblem => _clock.Problem;
 
@@ -198,44 +210,44 @@ public sealed class SwarmManager : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets whether a restore of a backup into this cluster has ended.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether a backup has been fully restored into this cluster.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsRestored => Writer.Committed.IsRestored();
 
-    /// <summary>Numbers about the nodes that this manager serves.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets statistics for the nodes that this manager serves.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;
 
-    /// <summary>Numbers about the streams on which nodes receive the content of their networks.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets statistics for the streams that deliver network state to nodes.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public NetworkStreamStatistics NetworkStreamStatistics => _networks.Statistics;
 
-    /// <summary>The gRPC services for other nodes. Each method checks the role of its caller.</summary>
+    /// <summary>Gets the gRPC services exposed to other nodes. Every method checks the caller's role.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; }
 
-    /// <summary>The gRPC services for callers on this machine: over the control socket, or inside this process.</summary>
+    /// <summary>Gets the gRPC services exposed to local callers, over the control socket or in-process.</summary>
     public IReadOnlyList<ServerServiceDefinition> LocalServices { get; }
 
     /// <summary>
-    /// Checks whether a certificate is blocked, because its node was removed from the cluster or its client was revoked. Servers of this
-    /// manager must reject such certificates.
+    /// Checks whether a certificate is blocked because its node was removed or its client was revoked. Servers hosting this manager must
+    /// reject such certificates.
     /// </summary>
-    /// <param name="id">The id of the node or client in the certificate.</param>
+    /// <param name="id">The node or client ID in the certificate.</param>
     /// <returns>True if the certificate is blocked.</returns>
     public bool IsBlacklisted(string id) =>
         Writer.Committed.All<Cluster>().FirstOrDefault()?.BlacklistedCertificates.ContainsKey(id) ?? false;
 
     /// <summary>
-    /// Checks whether a certificate is the last certificate that the cluster issued to a node or client. Servers of this manager accept it
-    /// although it belongs to a former root. They also accept the expired certificate of a node, so that a node that was off for a long
-    /// time can get a new one.
+    /// Checks whether a certificate is the most recent one issued to a node or client. Servers hosting this manager accept it even if it
+    /// chains to a previous root CA. A node's certificate is accepted even after it expires, so that the node can renew it after a long
+    /// outage.
     /// </summary>
-    /// <param name="id">The id of the node or client in the certificate.</param>
-    /// <param name="certificatePem">The certificate in PEM.</param>
-    /// <returns>True if it is the last certificate of this node or client. False if the certificate of a client has expired.</returns>
+    /// <param name="id">The node or client ID in the certificate.</param>
+    /// <param name="certificatePem">The PEM-encoded certificate.</param>
+    /// <returns>True if it is the most recent certificate, unless it is an expired client certificate.</returns>
     public bool IsLastCertificate(string id, ByteString certificatePem)
     {
         ArgumentNullException.ThrowIfNull(id);
@@ -246,17 +258,18 @@ public sealed class SwarmManager : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gets the role of a worker that calls the methods for clients. The cluster setting <see cref="WorkerClients.Label"/> defines it.
-    /// Without the setting, a peer of this manager has all rights of a client, and a worker that may run a gateway can read. Servers of this
-    /// manager need the role to check their callers.
+    /// Gets the role that servers use to authorize a worker's calls to the client API, as configured by the
+    /// <see cref="WorkerClients.Label"/> cluster setting. By default, this manager's peers have full client access, and workers allowed to
+    /// run a gateway have read-only access.
     /// </summary>
-    /// <param name="nodeId">The id of the worker.</param>
-    /// <returns>The role. <see cref="CallerRole.None"/> if the worker may not call these methods.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: the manager is starting and does not know the setting
-    /// yet.</exception>
+    /// <param name="nodeId">The worker's node ID.</param>
+    /// <returns>The role, or <see cref="CallerRole.None"/> if the worker may not call the client API.</returns>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.Unavailable"/>: the manager is starting and hasn't loaded the setting yet.
+    /// </exception>
     public CallerRole GetWorkerClientRole(string nodeId)
     {
-        // Until the manager knows a leader, it still reads old settings from its log. A rejection would end the watches of programs on
+        // Until it finds a leader, the manager may still be replaying stale settings. Wrongly denying access would terminate watches on
         // workers.
         _hasKnownLeader = _hasKnownLeader || _group.HasLeader;
         if (!_hasKnownLeader || Writer.Committed.All<Cluster>().FirstOrDefault() is not { } cluster)
@@ -264,7 +277,7 @@ public sealed class SwarmManager : IAsyncDisposable
             throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is starting. Try again in a moment, or use another manager");
         }
 
-        // The leader can promote each peer at any time. So these rights give it nothing that it could not get.
+        // Any peer can be promoted to manager at any time, so client access is not a privilege escalation.
         Node? node = Writer.Committed.Get<Node>(nodeId);
         return cluster.GetWorkerClients() switch
         {
@@ -276,12 +289,12 @@ public sealed class SwarmManager : IAsyncDisposable
     }
 
     /// <summary>
-    /// Starts the manager, and waits until the store contains the cluster. A manager that joined a cluster also waits until it counts for
-    /// the majority. So when this method has completed for three managers, the cluster survives the loss of one of them.
+    /// Starts the manager and waits until the cluster state is available. A joining manager also waits until it becomes a voting member, so
+    /// once this completes on three managers, the cluster can tolerate losing one.
     /// </summary>
-    /// <param name="cancellationToken">Stops the wait. The manager continues to start.</param>
-    /// <returns>Completes when the manager can serve calls.</returns>
-    /// <exception cref="InvalidOperationException">The manager was already started.</exception>
+    /// <param name="cancellationToken">Cancels the wait. Startup continues in the background.</param>
+    /// <returns>A task that completes when the manager is ready to serve calls.</returns>
+    /// <exception cref="InvalidOperationException">The manager has already been started.</exception>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
         if (_started)
@@ -308,19 +321,19 @@ public sealed class SwarmManager : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gets the state of the cluster, for programs that read often. It includes all changes that any manager acknowledged before the call.
-    /// Nothing is copied.
+    /// Gets a snapshot of the cluster state that includes every change acknowledged by any manager before the call. Nothing is copied, so
+    /// it is suitable for frequent reads.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait for the other managers.</param>
-    /// <returns>The state. It also contains secrets and private keys, so check what you send to others.</returns>
+    /// <returns>The cluster state. It includes secrets and private keys, so be careful what you expose.</returns>
     /// <exception cref="SwarmException">
-    /// <see cref="SwarmErrorCode.NotLeader"/>: the managers have no leader. <see cref="SwarmErrorCode.Unavailable"/>: this manager is
-    /// stopping, or too many reads are waiting.
+    /// <see cref="SwarmErrorCode.NotLeader"/>: the cluster has no leader. <see cref="SwarmErrorCode.Unavailable"/>: this manager is
+    /// stopping, or too many reads are pending.
     /// </exception>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken = default) => _group.ReadAsync(cancellationToken);
 
-    /// <summary>Breaks the streams between clients and tasks, so that a stopping server does not wait for them.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Aborts the streams between clients and tasks so that they don't delay server shutdown.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void CloseTaskStreams() => FindFeature<NodeRequestFeature>()?.Streams?.Stop();
 
@@ -347,7 +360,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    /// <summary>Gets this manager's feature of a type, or null if it has none.</summary>
+    /// <summary>Gets the feature of the specified type, or null if this manager doesn't have one.</summary>
     public T? FindFeature<T>()
         where T : ManagerFeature => Kinds.Features.OfType<T>().FirstOrDefault();
 
@@ -356,15 +369,15 @@ public sealed class SwarmManager : IAsyncDisposable
     public AllowedCallers GetAllowedCallers(string method) => _roles.Of(method);
 
     /// <inheritdoc cref="CallerRules.HasNewerCertificate"/>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasNewerCertificate(PeerIdentity peer) =>
         !Writer.IsLeading
         && KnownCertificates.IsNewer(_issuer, Writer.Committed.Get<Node>(peer.Subject?.CommonName ?? ""), peer, _mailbox.Time.GetUtcNow());
 
-    /// <summary>Gets the names of the built-in controllers, and checks the placement plugins.</summary>
+    /// <summary>Validates the placement plugins and returns the names of the built-in controllers.</summary>
     /// <exception cref="ArgumentException">A placement plugin has an invalid name or weight.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IEnumerable<string> GetControllerNames(IReadOnlyList<IPlacementPlugin> plugins)
     {
@@ -375,7 +388,7 @@ public sealed class SwarmManager : IAsyncDisposable
         return controllers.Select(static create => create().Name).Append(SuspectReplicas.ControllerName);
     }
 
-    // Gets a factory for each built-in controller, in the order in which the writer runs them.
+    // Returns the built-in controller factories in execution order.
     private static Func<IController>[] GetControllers(SwarmManagerOptions options, OrchestrationOptions orchestration)
     {
         return
@@ -460,7 +473,8 @@ public sealed class SwarmManager : IAsyncDisposable
         ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
 
-        // Controllers, plugins and transactions run here. An async one would outlive its transaction, and stop each leader in turn.
+        // Controllers, plugins and transactions run here. An async void callback would outlive its transaction and take down one leader
+        // after another.
         store.RejectsAsyncVoid = true;
         var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64())
         {

@@ -13,20 +13,23 @@ public sealed class SwarmManagerOptions
 {
     private readonly List<ManagerFeature> _features = [];
 
-    /// <summary>The address at which other nodes reach this manager, as HOST:PORT. Other nodes receive this address. Required.</summary>
+    /// <summary>Gets or sets the HOST:PORT address that this manager advertises to other nodes. Required.</summary>
     public string AdvertiseAddress { get; set; } = "";
 
-    /// <summary>Options for the writer of the store.</summary>
+    /// <summary>Gets or sets the store writer options.</summary>
     public StoreWriterOptions Store { get; set; } = new();
 
-    /// <summary>Options for the dispatcher, which assigns tasks to nodes.</summary>
+    /// <summary>Gets or sets the options for the dispatcher, which sends task assignments to nodes.</summary>
     public DispatcherOptions Dispatcher { get; set; } = new();
 
-    /// <summary>Options for the streams on which nodes receive the content of their networks.</summary>
+    /// <summary>Options for the streams that deliver network state to nodes.</summary>
     internal NetworkStreamOptions NetworkStreams { get; set; } = new();
 
-    /// <summary>The number of managers that this manager keeps while it is the leader. It is odd. Default: null, so no role changes.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets or sets the number of managers to maintain while this one is the leader. Must be odd. The default is null, which disables
+    /// automatic role changes.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public int? Managers { get; set; }
 
@@ -34,75 +37,82 @@ public sealed class SwarmManagerOptions
     internal CaOptions Ca { get; set; } = new();
 
     /// <summary>
-    /// Connects to external certificate authorities, if the settings of the cluster name any. Default: null. A <c>SwarmNode</c> then uses
-    /// the protocol of CFSSL.
+    /// Gets or sets the client for any external CAs in the cluster settings. The default is null, in which case <c>SwarmNode</c> uses the
+    /// CFSSL protocol.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IExternalAuthority? ExternalAuthority { get; set; }
 
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
 
-    /// <summary>Options for requests of clients that nodes execute: programs in tasks, and measurements of tasks.</summary>
+    /// <summary>Options for client requests that are relayed to nodes, such as task exec and task stats.</summary>
     internal NodeRequestOptions NodeRequests { get; set; } = new();
 
     /// <summary>
-    /// The storage plugins of this machine, for cluster volumes. All managers need the same plugins, because each of them can become the
-    /// leader. The caller disposes them after the manager. Default: null, which means none.
+    /// Gets or sets this machine's storage plugins for cluster volumes. The default is null (none). Every manager needs the same plugins,
+    /// since any can become the leader. The caller must dispose them after the manager.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IVolumePlugins? VolumePlugins { get; set; }
 
-    /// <summary>Whether the node of this manager has peers. Other peers can then use the control API, also as workers. Default: false.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets or sets whether this manager's node has peers. If so, they can use the control API even while they are workers. The default is
+    /// false.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasPeers { get; set; }
 
     /// <summary>
-    /// Begins to start this manager again as the only one, when an operator requests it. It must return immediately. Default: null, which
-    /// means that this manager has no such call.
+    /// Gets or sets the callback that restarts this manager as the sole manager at an operator's request. It must not block. The default is
+    /// null, which disables the operation.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action? ForceNewCluster { get; set; }
 
-    /// <summary>The timeout for a call to a storage plugin. The leader repeats the call. More than zero. Default: 1 min.</summary>
+    /// <summary>
+    /// Gets or sets the timeout for a storage plugin call, after which the leader retries it. Must be positive. The default is 1 minute.
+    /// </summary>
     public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Options for the introduction of Docker Engines to each other. They have no effect on a manager in memory.</summary>
+    /// <summary>Gets or sets the options for helping Docker Engines discover each other. Ignored by in-memory managers.</summary>
     public WorkerIntroductionOptions WorkerIntroduction { get; set; } = new();
 
     /// <summary>
-    /// The maximum number of containers on one node that users attached to networks of the cluster. At least 1. Default: 1,000.
+    /// Gets or sets the maximum number of containers per node that users can attach to cluster networks. Must be at least 1. The default is
+    /// 1,000.
     /// </summary>
     public int MaxNetworkAttachments { get; set; } = 1_000;
 
     /// <summary>
-    /// Functions that create the controllers of the application. The leader calls them at the start of each leadership term. These
-    /// controllers run after the controllers that every manager has, in this order. All managers must have the same controllers. Default:
-    /// none.
+    /// Gets or sets the factories for custom controllers, which are called at the start of each leadership term. The controllers run in
+    /// order after the built-in ones and must be the same on every manager. Empty by default.
     /// </summary>
     public IReadOnlyList<Func<IController>> Controllers { get; set; } = [];
 
     /// <summary>
-    /// Additional plugins that select the nodes for tasks. They run after the plugins that every manager has, in this order. All managers
-    /// must have the same plugins. Default: none.
+    /// Gets or sets additional task placement plugins. They run in order after the built-in ones and must be the same on every manager.
+    /// Empty by default.
     /// </summary>
     public IReadOnlyList<IPlacementPlugin> PlacementPlugins { get; set; } = [];
 
     /// <summary>Gets or sets a replacement for <see cref="SwarmManager.DefaultFeatures"/>, so that a test can remove some.</summary>
     internal IReadOnlyList<ManagerFeature>? EnabledFeatures { get; set; }
 
-    /// <summary>Gets or sets the time before a manager that is not reachable is replaced. A simulation varies it.</summary>
+    /// <summary>Gets or sets how long to wait before replacing an unreachable manager. Simulations vary this value.</summary>
     internal TimeSpan ReplacementDelay { get; set; } = ManagerCountMachine.ChangeDelay;
 
-    /// <summary>Gets or sets the function that requests the certificate of a host name. A simulation replaces the ACME client.</summary>
+    /// <summary>
+    /// Gets or sets the function that orders a certificate for a host name. Simulations use it to replace the ACME client.
+    /// </summary>
     internal Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> OrderCertificate { get; set; } =
         AcmeClient.OrderAsync;
 
-    /// <summary>Gets the function of <see cref="WrapStoreMailbox"/>.</summary>
+    /// <summary>Gets the wrapper set by <see cref="WrapStoreMailbox"/>.</summary>
     internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
 
     /// <summary>Gets the application's reactors, by name.</summary>
@@ -144,7 +154,7 @@ public sealed class SwarmManagerOptions
         _features.Add(feature);
     }
 
-    /// <summary>Gets the default sandbox feature, and the features that <see cref="AddFeature"/> has added.</summary>
+    /// <summary>Gets the default sandbox feature and any features added with <see cref="AddFeature"/>.</summary>
     public IReadOnlyList<ManagerFeature> GetFeatures() => [.. CreateFeatures().Where(static feature => feature is not BuiltInFeature)];
 
     /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
@@ -158,17 +168,17 @@ public sealed class SwarmManagerOptions
     }
 
     /// <summary>
-    /// Wraps the mailbox of the store. So a test can give the controllers another clock than Raft, leases and certificates.
+    /// Wraps the store's mailbox, which lets tests run controllers on a different clock from Raft, leases and certificates.
     /// </summary>
     /// <param name="wrap">Returns the mailbox to use.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
 
     /// <summary>Lists the features for one manager.</summary>
     internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>
     internal void Validate()
     {
@@ -182,9 +192,9 @@ public sealed class SwarmManagerOptions
         ValidateLimits();
     }
 
-    /// <summary>Checks the values that do not depend on the node.</summary>
+    /// <summary>Validates the options that don't depend on the node.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ValidateLimits()
     {

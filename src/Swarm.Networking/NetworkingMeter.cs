@@ -4,7 +4,7 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Networking;
 
-/// <summary>The metrics of all networks and DNS servers in this process. docs/reference/metrics.md lists them.</summary>
+/// <summary>Process-wide networking and DNS metrics. See docs/reference/metrics.md.</summary>
 internal static class NetworkingMeter
 {
     private static readonly InstrumentAdvice<double> Durations = new()
@@ -46,7 +46,7 @@ internal static class NetworkingMeter
         "Forwarded DNS queries that no upstream server could resolve"
     );
 
-    /// <summary>Records a comparison with the kernel.</summary>
+    /// <summary>Records the duration and outcome of a reconciliation.</summary>
     public static void RecordReconcile(TimeSpan duration, NetworkingReport report)
     {
         ReconcileDuration.Record(duration.TotalSeconds);
@@ -58,6 +58,6 @@ internal static class NetworkingMeter
     /// <param name="result">The result: answered, forwarded or refused.</param>
     public static void CountQuery(string result) => Queries.Add(1, new KeyValuePair<string, object?>("result", result));
 
-    /// <summary>Counts a forwarded DNS query without a result.</summary>
+    /// <summary>Counts a forwarded DNS query that no upstream server could resolve.</summary>
     public static void CountUnresolvedQuery() => UnresolvedQueries.Add(1);
 }

@@ -32,7 +32,7 @@ public static class MessageJson
     {
         ArgumentNullException.ThrowIfNull(json);
 
-        // The settings of an application cannot be changed, so only their outermost type is checked.
+        // An application-supplied contract can't be modified, so only its root type is checked.
         if (value is not null && LosesDerivedMembers(json))
         {
             RequireType(value, json.Type);
@@ -43,7 +43,7 @@ public static class MessageJson
         int written = read;
         while (read < data.Length)
         {
-            // Each replacement is shorter than its escape.
+            // Unescaping in place is safe because each replacement is shorter than its escape sequence.
             if (TryReadEscape(data.AsSpan(read), out Rune letter))
             {
                 read += EscapeLength * letter.Utf16SequenceLength;
@@ -81,7 +81,7 @@ public static class MessageJson
         return options;
     }
 
-    // Control characters and halves of surrogate pairs must stay escaped.
+    // Control characters and lone surrogates must stay escaped.
     private static bool TryReadEscape(ReadOnlySpan<byte> json, out Rune letter)
     {
         letter = default;
@@ -129,7 +129,7 @@ public static class MessageJson
         };
     }
 
-    // JSON writes members without a public setter, but does not read them.
+    // By default, members without a public setter are serialized but not deserialized.
     [RequiresUnreferencedCode(NeedsReflection)]
     private static void AddSetters(JsonTypeInfo type)
     {

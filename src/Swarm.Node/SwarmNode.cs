@@ -13,8 +13,8 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The node of a program. It creates or joins a cluster, renews its certificate and runs an agent. If its role is manager, it also runs the
-/// manager part. The node exists until it is stopped: it can leave its cluster, and then create or join another one. All public methods are
+/// The cluster node hosted by this application. It creates or joins a cluster, renews its certificate, and runs an agent and, in the
+/// manager role, a manager. Until it is stopped, a node can leave its cluster and create or join another. All public methods are
 /// thread-safe.
 /// </summary>
 public class SwarmNode : IAsyncDisposable
@@ -24,8 +24,8 @@ public class SwarmNode : IAsyncDisposable
     private Task? _stopped;
 
     /// <summary>Creates a node. Call <see cref="StartAsync"/> to start it.</summary>
-    /// <param name="options">The options of the node.</param>
-    /// <param name="dependencies">The dependencies of the node. The node disposes only the task store.</param>
+    /// <param name="options">The node options.</param>
+    /// <param name="dependencies">The node's dependencies. Of these, the node disposes only the task store.</param>
     /// <exception cref="SwarmException">InvalidArgument: an option is not valid.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public SwarmNode(SwarmNodeOptions options, SwarmNodeDependencies dependencies)
@@ -46,39 +46,41 @@ public class SwarmNode : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>
+    /// Initializes an instance for mocking. Override every member that the test uses; the base implementations do not work.
+    /// </summary>
     protected SwarmNode() { }
 
-    /// <summary>Gets the id of the node. Empty until it is known.</summary>
+    /// <summary>Gets the node ID, or an empty string if it is not known yet.</summary>
     public virtual string NodeId => Context.Credentials.Current?.NodeId ?? "";
 
-    /// <summary>Gets the id of the cluster. Empty until it is known.</summary>
+    /// <summary>Gets the cluster ID, or an empty string if it is not known yet.</summary>
     public virtual string ClusterId => Context.Credentials.Current?.Organization ?? "";
 
-    /// <summary>Gets the role in the certificate of the node.</summary>
+    /// <summary>Gets the role specified in the node's certificate.</summary>
     public virtual NodeRole Role => Context.Credentials.Current?.Role ?? NodeRole.Worker;
 
     /// <summary>
-    /// Gets the source of the node's credentials. It contains the new certificate after each renewal. When the node enters another cluster,
-    /// it gets a new source.
+    /// Gets the node's credentials source, which is updated on each certificate renewal. The source is replaced when the node moves to
+    /// another cluster.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual NodeCredentialsSource Credentials => Context.Credentials;
 
-    /// <summary>Gets the manager part. Null on a worker, and while the manager part is not running.</summary>
+    /// <summary>Gets the local manager, or null if this node is a worker or its manager is not running.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual SwarmManager? Manager => Life.Manager;
 
     /// <summary>
-    /// Gets a client for the control API of the cluster. The application and its tasks can use it. On a manager, the client calls the
-    /// manager in this process. On a worker, it calls any manager. The calls then fail with PermissionDenied unless the cluster allows them
-    /// with the setting <see cref="WorkerClients.Label"/>. Nodes with <see cref="SwarmNodeOptions.Peers"/> need no setting.
+    /// Gets a control API client for use by the application and its tasks. A manager handles the calls in-process. A worker sends them to
+    /// any manager, where they fail with PermissionDenied unless the <see cref="WorkerClients.Label"/> cluster setting allows them. Nodes
+    /// that use <see cref="SwarmNodeOptions.Peers"/> do not need that setting.
     /// </summary>
     public virtual SwarmClient Client => Life.Client;
 
     /// <summary>
-    /// Gets the IP address or host name of this node for other nodes, without a port. It comes from the options, or from the call that
-    /// created or joined the cluster. Empty if they contain no such address. Also known while the node is locked.
+    /// Gets the IP address or host name, without a port, that other nodes use to reach this node. It comes from the options or the call
+    /// that created or joined the cluster, and is empty if neither specifies one. Available even while the node is locked.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual string AdvertisedHost => NodeAddresses.FindHost(Context.Addresses.Advertise, Context.Addresses.Listen);
@@ -86,8 +88,8 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Gets the current status of the node.</summary>
     public virtual SwarmNodeStatus Status => StatusReader.Read([.. Features.SelectMany(feature => feature.CheckHealth(Context.Logger))]);
 
-    /// <summary>Gets or sets whether the tasks stop with the node. The node reads this value when it stops.</summary>
-    /// <value>Default: <see cref="NodeTaskOptions.StopOnShutdown"/>. The tasks of an ephemeral node always stop.</value>
+    /// <summary>Gets or sets whether the node stops its tasks when it shuts down. The value is read at shutdown.</summary>
+    /// <value>The default is <see cref="NodeTaskOptions.StopOnShutdown"/>. An ephemeral node always stops its tasks.</value>
     /// <remarks>Setting it to true stops every task, overriding <see cref="NodeTaskOptions.KeepIrreplaceable"/>.</remarks>
     public virtual bool StopsTasksOnShutdown
     {
@@ -100,7 +102,7 @@ public class SwarmNode : IAsyncDisposable
 
     internal string Hostname => Context.Options.NodeName;
 
-    /// <summary>Gets the features of the host. A node without a host has none.</summary>
+    /// <summary>Gets the host's features, or an empty list if the node is not hosted.</summary>
     internal IReadOnlyList<HostFeature> Features => _features;
 
     internal NodeContext Context => field ?? throw NotOverridden();
@@ -112,20 +114,20 @@ public class SwarmNode : IAsyncDisposable
     private NodeStatusReader StatusReader => field ?? throw NotOverridden();
 
     /// <summary>
-    /// Starts the node. A node that belongs to a cluster continues there. Otherwise it creates or joins a cluster, as its options say.
-    /// Completes when the agent is running and, on a manager, when the server accepts calls. After the node has joined, the start does not
-    /// wait for other nodes. The node can run tasks a moment later, when <see cref="SwarmNodeStatus.IsReady"/> is true.
+    /// Starts the node. An existing member resumes without waiting for other nodes; a new node creates or joins a cluster as configured.
+    /// Startup completes when the agent is running and, on a manager, the server is accepting calls. The node can run tasks shortly
+    /// afterward, once <see cref="SwarmNodeStatus.IsReady"/> is true.
     /// </summary>
-    /// <param name="cancellationToken">Cancels the start.</param>
-    /// <returns>Completes when the node is running.</returns>
+    /// <param name="cancellationToken">Cancels startup.</param>
+    /// <returns>A task that completes when the node is running.</returns>
     /// <exception cref="SwarmException">
-    /// The node cannot start. Everything was stopped again, permanently. The message says why and what to do. With
-    /// <see cref="NodeClusterOptions.IsOptional"/>, the start succeeds, and <see cref="SwarmNodeStatus.State"/> shows the problem.
+    /// The node failed to start and is permanently stopped. The message gives the cause and the fix. If
+    /// <see cref="NodeClusterOptions.IsOptional"/> is set, the failure is reported through <see cref="SwarmNodeStatus.State"/> instead.
     /// </exception>
     /// <exception cref="OperationCanceledException">
-    /// The start was cancelled, or the node was stopped during the start. Everything was stopped again.
+    /// Startup was canceled, or the node was stopped while starting. The node has shut down.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The node was already started or stopped.</exception>
+    /// <exception cref="InvalidOperationException">The node has already been started or stopped.</exception>
     public virtual Task StartAsync(CancellationToken cancellationToken = default) =>
         Context.Mailbox.RunAsync(async () =>
         {
@@ -138,7 +140,7 @@ public class SwarmNode : IAsyncDisposable
             Life.Load.Start();
             using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
 
-            // The loops that begin here outlive the start. Each of their calls would add spans to its trace, for ever.
+            // Keep the background loops started here from adding spans to the startup trace forever.
             Activity.Current = null;
             try
             {
@@ -158,29 +160,29 @@ public class SwarmNode : IAsyncDisposable
             }
         });
 
-    /// <summary>Creates a cluster. This node is its first manager.</summary>
+    /// <summary>Creates a cluster with this node as its first manager.</summary>
     /// <param name="cancellationToken">
-    /// Cancels the start of the cluster. Everything is stopped again. If the state is then <see cref="SwarmNodeState.Failed"/>, call
-    /// <see cref="LeaveAsync"/> with force before the next attempt.
+    /// Cancels the operation and stops anything it started. If this leaves the node in the <see cref="SwarmNodeState.Failed"/> state, call
+    /// <see cref="LeaveAsync"/> with <c>force: true</c> before retrying.
     /// </param>
-    /// <returns>Completes when the cluster accepts requests.</returns>
+    /// <returns>A task that completes when the cluster is accepting requests.</returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the node already belongs to a cluster. Other codes: the cluster cannot start, for example because the port is in
     /// use.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
+    /// <exception cref="InvalidOperationException">The node has not been started or has been stopped.</exception>
     public virtual Task CreateClusterAsync(CancellationToken cancellationToken = default) =>
         CreateClusterAsync(static _ => { }, cancellationToken);
 
-    /// <summary>Creates a cluster with other options than those of the node. This node is its first manager.</summary>
-    /// <param name="configure">Changes the options for this cluster.</param>
-    /// <param name="cancellationToken">Cancels the start of the cluster, as without options.</param>
-    /// <returns>Completes when the cluster accepts requests.</returns>
+    /// <summary>Creates a cluster with this node as its first manager, overriding the node's options.</summary>
+    /// <param name="configure">A callback that configures the options for this cluster.</param>
+    /// <param name="cancellationToken">Cancels the operation. See the other overload for details.</param>
+    /// <returns>A task that completes when the cluster is accepting requests.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: an option is not valid. FailedPrecondition: the node already belongs to a cluster. Other codes: the cluster cannot
     /// start, for example because the port is in use.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
+    /// <exception cref="InvalidOperationException">The node has not been started or has been stopped.</exception>
     public virtual Task CreateClusterAsync(Action<ClusterEntryOptions> configure, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(configure);
@@ -197,21 +199,20 @@ public class SwarmNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes this manager the only manager of its cluster, with the complete state of its log. Use this after a majority of the managers was
-    /// permanently lost. Do not start the other old managers with their old state. The node restarts its parts. Its tasks continue where
-    /// possible.
+    /// Recovers from a permanent loss of quorum by making this node the cluster's only manager, preserving all state in its log. The node
+    /// restarts its components, and its tasks keep running where possible. Do not restart the other former managers with their old state.
     /// </summary>
     /// <param name="configure">
-    /// Changes a copy of the options, for example the address of this machine. If the node cannot start with them, its next start uses the
-    /// previous addresses. Default: no changes.
+    /// An optional callback that modifies a copy of the options, for example to change this machine's address. If the restart fails, the
+    /// next startup uses the previous addresses.
     /// </param>
     /// <param name="cancellationToken">
-    /// Cancels the restart. The state of the node is then <see cref="SwarmNodeState.Failed"/> or <see cref="SwarmNodeState.Locked"/>.
+    /// Cancels the restart, leaving the node in the <see cref="SwarmNodeState.Failed"/> or <see cref="SwarmNodeState.Locked"/> state.
     /// </param>
-    /// <returns>Completes when the node is running again.</returns>
+    /// <returns>A task that completes when the node has restarted.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the node is not a manager with a log on disk, or it is locked: continue with <see cref="UnlockAsync"/>. Other
-    /// codes: the node cannot start again. The message says why.
+    /// FailedPrecondition: the node is not a manager with an on-disk log, or it is locked (call <see cref="UnlockAsync"/> to continue).
+    /// Other codes: the node failed to restart; see the message for details.
     /// </exception>
     public virtual Task ForceNewClusterAsync(
         Action<ClusterEntryOptions>? configure = null,
@@ -246,8 +247,8 @@ public class SwarmNode : IAsyncDisposable
             }
             catch when (!isEntering || Life.State != SwarmNodeState.Locked)
             {
-                // Otherwise each later start would use an address that may not work. A locked node still needs the new address. If the node
-                // was stopped during its start, its state is still Manager.
+                // Roll back so that later startups don't use an address that may not work. A locked node still needs the new address,
+                // though. A node stopped during startup still reports the Manager state.
                 Context.SaveAddresses(isEntering ? previous : Context.Addresses);
                 throw;
             }
@@ -255,31 +256,31 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>Joins a cluster.</summary>
     /// <param name="manager">The address of any manager, as HOST:PORT.</param>
-    /// <param name="token">The join token, SWMTKN-1-…. It also defines the role of the node.</param>
+    /// <param name="token">The join token (SWMTKN-1-…), which also determines the node's role.</param>
     /// <param name="cancellationToken">
-    /// Cancels the join. If the node had already joined, its state is then <see cref="SwarmNodeState.Failed"/>. Call
-    /// <see cref="LeaveAsync"/> with force before the next attempt.
+    /// Cancels the operation. A node that has already joined is left in the <see cref="SwarmNodeState.Failed"/> state; call
+    /// <see cref="LeaveAsync"/> with <c>force: true</c> before retrying.
     /// </param>
-    /// <returns>Completes when the agent is running and, on a manager, when the server accepts calls.</returns>
+    /// <returns>A task that completes when the agent is running and, on a manager, the server is accepting calls.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the address or the token is not valid. FailedPrecondition: the node already belongs to a cluster. Other codes: the
-    /// node cannot join. The message says why. If the managers may have added the node, its state is then
-    /// <see cref="SwarmNodeState.Failed"/>, as after a cancellation.
+    /// InvalidArgument: the address or token is invalid. FailedPrecondition: the node already belongs to a cluster. Other codes: the join
+    /// failed; see the message for details. If the managers may already have added the node, it is left in the
+    /// <see cref="SwarmNodeState.Failed"/> state.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
+    /// <exception cref="InvalidOperationException">The node has not been started or has been stopped.</exception>
     public virtual Task JoinAsync(string manager, string token, CancellationToken cancellationToken = default) =>
         JoinAsync(manager, token, static _ => { }, cancellationToken);
 
-    /// <summary>Joins a cluster with other options than those of the node.</summary>
+    /// <summary>Joins a cluster, overriding the node's options.</summary>
     /// <param name="manager">The address of any manager, as HOST:PORT.</param>
-    /// <param name="token">The join token, SWMTKN-1-…. It also defines the role of the node.</param>
-    /// <param name="configure">Changes the options for this cluster.</param>
-    /// <param name="cancellationToken">Cancels the join, as without options.</param>
-    /// <returns>Completes when the agent is running and, on a manager, when the server accepts calls.</returns>
+    /// <param name="token">The join token (SWMTKN-1-…), which also determines the node's role.</param>
+    /// <param name="configure">A callback that configures the options for this cluster.</param>
+    /// <param name="cancellationToken">Cancels the operation. See the other overload for details.</param>
+    /// <returns>A task that completes when the agent is running and, on a manager, the server is accepting calls.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the address, the token or an option is not valid. Other codes: as without options.
+    /// InvalidArgument: the address, the token or an option is invalid. For other codes, see the other overload.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
+    /// <exception cref="InvalidOperationException">The node has not been started or has been stopped.</exception>
     public virtual Task JoinAsync(
         string manager,
         string token,
@@ -305,14 +306,14 @@ public class SwarmNode : IAsyncDisposable
         );
     }
 
-    /// <summary>Continues a locked manager. Needs <see cref="NodeClusterOptions.IsOptional"/>.</summary>
-    /// <param name="unlockKey">The unlock key of the cluster, SWMKEY-1-….</param>
-    /// <param name="cancellationToken">Cancels the start. The manager is then still locked.</param>
-    /// <returns>Completes when the node is running.</returns>
+    /// <summary>Unlocks and starts a locked manager. Requires <see cref="NodeClusterOptions.IsOptional"/>.</summary>
+    /// <param name="unlockKey">The cluster's unlock key (SWMKEY-1-…).</param>
+    /// <param name="cancellationToken">Cancels startup, leaving the manager locked.</param>
+    /// <returns>A task that completes when the node is running.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the key is not valid. FailedPrecondition: the node is not locked, or this is not the right key.
+    /// InvalidArgument: the key is malformed. FailedPrecondition: the node is not locked, or the key is incorrect.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The node was not started, or it was stopped.</exception>
+    /// <exception cref="InvalidOperationException">The node has not been started or has been stopped.</exception>
     public virtual Task UnlockAsync(string unlockKey, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(unlockKey);
@@ -321,17 +322,16 @@ public class SwarmNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Leaves the cluster permanently. A manager is demoted first, so that the other managers keep their majority. Then the node stops its
-    /// tasks and deletes the state of the cluster: certificate, keys, log and tasks. Other nodes show this node as a worker that is down,
-    /// until you remove it with <c>swarmctl node rm</c>. After that, the node can create or join a cluster.
+    /// Leaves the cluster permanently, freeing the node to create or join another. A manager is demoted first to preserve quorum. The node
+    /// then stops its tasks and deletes its local cluster state (certificate, keys, log and tasks). The cluster lists it as a down worker
+    /// until you remove it with <c>swarmctl node rm</c>.
     /// </summary>
     /// <param name="force">
-    /// True to leave without a demotion. Use it for the last manager, because the cluster ends with it, and if a majority of the managers
-    /// is lost. In other cases, a voter is missing until someone demotes the node. A locked node, or a node that cannot start, can leave
-    /// only in this way.
+    /// True to leave without being demoted. This is required if the node is locked or cannot start, if quorum is lost, or if it is the last
+    /// manager (which dissolves the cluster). Forcing out any other manager leaves the cluster one voter short until the node is demoted.
     /// </param>
-    /// <param name="cancellationToken">Cancels the wait for the demotion. The demotion can still happen. The node continues to run.</param>
-    /// <returns>Completes when all parts of the node have stopped and its state of the cluster is deleted.</returns>
+    /// <param name="cancellationToken">Cancels waiting for the demotion. The node keeps running and may still be demoted.</param>
+    /// <returns>A task that completes when the node's components have stopped and its cluster state has been deleted.</returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the node is not running, it is the last manager, or too few of the remaining managers are reachable. The node
     /// continues to run.
@@ -340,13 +340,13 @@ public class SwarmNode : IAsyncDisposable
         Context.Mailbox.RunAsync(() => Life.LeaveAsync(force, cancellationToken));
 
     /// <summary>
-    /// Stops the node permanently. Also stops its tasks if <see cref="StopsTasksOnShutdown"/> is true. If the node is
-    /// starting, the start is cancelled first. A leader transfers its leadership. A manager with <see cref="SwarmNodeOptions.Peers"/> waits
-    /// until another node has taken its vote: for two thirds of the host's <c>ShutdownTimeout</c> (default: 20 s; at most 45 s), and 5 s more if
-    /// a successor has joined. An ephemeral node then leaves its cluster. A second call waits for the first.
+    /// Stops the node permanently, canceling any startup in progress. Its tasks also stop if <see cref="StopsTasksOnShutdown"/> is true. A
+    /// leader transfers leadership. A manager that uses <see cref="SwarmNodeOptions.Peers"/> waits for another node to replace it as a
+    /// voter, for up to two thirds of the host's <c>ShutdownTimeout</c> (20 s by default, 45 s at most), plus 5 s if a successor has
+    /// joined. An ephemeral node then leaves the cluster. Subsequent calls wait for the same shutdown.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait. The node still stops.</param>
-    /// <returns>Completes when all parts of the node have stopped.</returns>
+    /// <returns>A task that completes when the node has fully stopped.</returns>
     public virtual Task StopAsync(CancellationToken cancellationToken = default) =>
         Context.Mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(Context.StopsTasks)).WaitAsync(cancellationToken);
 
@@ -380,7 +380,7 @@ public class SwarmNode : IAsyncDisposable
     internal string? FindFeatureStartProblem() =>
         Features.Select(feature => feature.CheckReadiness(Context.Logger)).FirstOrDefault(static problem => problem is not null);
 
-    /// <summary>Lets the features of the host follow this node. Call it once, before the start.</summary>
+    /// <summary>Attaches the host's features to this node. Call once, before starting the node.</summary>
     internal void Attach(HostFeature[] features)
     {
         _features = features;
@@ -390,7 +390,7 @@ public class SwarmNode : IAsyncDisposable
     private static NotSupportedException NotOverridden() =>
         new("This test double is not a real node. Override every member that the test uses.");
 
-    // The operator has got the response, and waits for a leader.
+    // The operator's request has already returned, so a failure can only be logged.
     private async Task RecoverAsync()
     {
         try

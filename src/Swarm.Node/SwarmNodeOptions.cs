@@ -12,34 +12,33 @@ namespace Swarm.Hosting;
 /// when it is created, so later changes have no effect. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Null and an empty text both mean that an option is not set. If an option is not valid, the start of the host throws an
-/// <see cref="OptionsValidationException"/>.
+/// Null and empty strings are treated as unset. Invalid options cause an <see cref="OptionsValidationException"/> at host startup.
 /// </remarks>
 public sealed class SwarmNodeOptions
 {
-    /// <summary>The maximum number of managers that a node stores: 64.</summary>
+    /// <summary>The maximum number of managers that a node keeps track of.</summary>
     internal const int MaxManagers = 64;
 
     private const int DefaultManagers = 3;
     private const int MinSecretLength = 32;
 
     /// <summary>
-    /// Gets or sets the machines of the cluster, each as HOST or HOST:PORT. The default port is 4242. A single entry is a DNS name with the
-    /// addresses of all machines. All nodes have the same value and the same <see cref="Secret"/>, and start in any order.
+    /// Gets or sets the machines in the cluster, each as HOST or HOST:PORT. The default port is 4242. A lone entry is treated as a DNS name
+    /// that resolves to all machines. All nodes must use the same list and <see cref="Secret"/>, and can start in any order.
     /// </summary>
-    /// <value>Default: none. At most 64 entries.</value>
+    /// <value>Up to 64 entries. The default is an empty list.</value>
     /// <remarks>
-    /// The first start needs all peers. After that, a node with an empty state directory joins as a new node. A node finds its own entry by
-    /// its <see cref="Hostname"/> or its addresses, and listens there. If several entries belong to one machine, <see cref="NodeAddressOptions.Listen"/>
-    /// selects one of them.
+    /// All peers must be running for the cluster to form initially. After that, a node with an empty state directory joins as a new member.
+    /// Each node listens on the entry that matches its <see cref="Hostname"/> or addresses. If several match, use
+    /// <see cref="NodeAddressOptions.Listen"/> to select one.
     /// </remarks>
     public IReadOnlyList<string> Peers { get; set; } = [];
 
     /// <summary>
-    /// Gets or sets the secret with which the <see cref="Peers"/> recognize each other. It is never sent. Everyone who knows it can add nodes
-    /// to the cluster. To create one, run <c>openssl rand -hex 32</c>.
+    /// Gets or sets the shared secret that <see cref="Peers"/> use to authenticate each other. It is never transmitted. Anyone who knows it
+    /// can add nodes to the cluster. To generate one, run <c>openssl rand -hex 32</c>.
     /// </summary>
-    /// <value>Default: null. With <see cref="Peers"/>, at least 32 characters. Without them, it must be null or empty.</value>
+    /// <value>At least 32 characters if <see cref="Peers"/> is set; otherwise, it must be null or empty. The default is null.</value>
     public string? Secret { get; set; }
 
     /// <summary>
@@ -47,9 +46,9 @@ public sealed class SwarmNodeOptions
     /// cannot list it.
     /// </summary>
     /// <value>
-    /// Default: the directory <c>PROGRAM/swarm</c> in the folder for local application data. On Linux, this is
-    /// <c>~/.local/share/PROGRAM/swarm</c>. If the program runs from the folder <c>bin</c> of a project, a hash of the project's path follows
-    /// its name. In a Windows service, a relative path starts at the folder of the application.
+    /// The default is <c>PROGRAM/swarm</c> under the local application data folder (<c>~/.local/share/PROGRAM/swarm</c> on Linux). If the
+    /// application runs from a project's <c>bin</c> folder, a hash of the project path is appended to its name. In a Windows service,
+    /// relative paths are resolved against the application folder.
     /// </value>
     public string StateDirectory
     {
@@ -57,62 +56,60 @@ public sealed class SwarmNodeOptions
         set => field = ApplicationFolders.Resolve(value);
     } = ApplicationFolders.GetDefault("swarm");
 
-    /// <summary>
-    /// Gets or sets the name of this machine. It is shown in lists of nodes and used by constraints for <c>node.hostname</c>.
-    /// </summary>
-    /// <value>Default: null. The node then uses the name from the operating system.</value>
+    /// <summary>Gets or sets the host name shown in node lists and matched by <c>node.hostname</c> constraints.</summary>
+    /// <value>The default is null, which uses the operating system's host name.</value>
     public string? Hostname { get; set; }
 
     /// <summary>
-    /// Gets or sets the timeout of <see cref="SwarmNode.JoinAsync(string, string, CancellationToken)"/>, and for the start of the manager part.
-    /// <see cref="NodeClusterOptions.Timeout"/> limits the wait for the cluster in the options.
+    /// Gets or sets the timeout for <see cref="SwarmNode.JoinAsync(string, string, CancellationToken)"/> and for manager startup. Waiting
+    /// for the cluster configured in these options is governed by <see cref="NodeClusterOptions.Timeout"/> instead.
     /// </summary>
-    /// <value>Default: 60 s.</value>
+    /// <value>The default is 60 seconds.</value>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Gets or sets how a node finds its cluster, and how many managers it has.</summary>
+    /// <summary>Gets or sets the options for cluster discovery and the number of managers.</summary>
     public NodeClusterOptions Cluster
     {
         get;
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets the addresses and ports of a node.</summary>
+    /// <summary>Gets or sets the node's addresses and ports.</summary>
     public NodeAddressOptions Addresses
     {
         get;
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets how a node uses its state directory.</summary>
+    /// <summary>Gets or sets the state directory options.</summary>
     public NodeStorageOptions Storage
     {
         get;
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets the first settings of a cluster. They have an effect only on the node that creates it.</summary>
+    /// <summary>Gets or sets the initial cluster settings, which apply only if this node creates the cluster.</summary>
     public NewClusterOptions NewCluster
     {
         get;
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets what a node does after a loss of managers or of the state.</summary>
+    /// <summary>Gets or sets the options for recovering from lost managers or lost state.</summary>
     public NodeRecoveryOptions Recovery
     {
         get;
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets which tasks and which work a node gets.</summary>
+    /// <summary>Gets or sets the options that control which tasks and other work are assigned to the node.</summary>
     public NodePlacementOptions Placement
     {
         get;
         set => field = value ?? throw new ArgumentNullException(nameof(value));
     } = new();
 
-    /// <summary>Gets or sets how a node runs its tasks.</summary>
+    /// <summary>Gets or sets the task execution options.</summary>
     public NodeTaskOptions Tasks
     {
         get;
@@ -120,14 +117,14 @@ public sealed class SwarmNodeOptions
     } = new();
 
     /// <summary>
-    /// Gets the maximum length of a unix socket path in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
+    /// Gets the maximum Unix socket path length in bytes: the size of sockaddr_un.sun_path minus the null terminator (unix(7)).
     /// </summary>
     internal static int MaxSocketPath => Rpc.RpcAddress.MaxSocketPath;
 
-    /// <summary>Gets the name with which the node appears in the cluster.</summary>
+    /// <summary>Gets the node's name in the cluster.</summary>
     internal string NodeName => string.IsNullOrEmpty(Hostname) ? Dns.GetHostName() : Hostname;
 
-    /// <summary>Gets the number of managers that the leader keeps. Null if it changes no roles.</summary>
+    /// <summary>Gets the number of managers that the leader maintains, or null if automatic role changes are disabled.</summary>
     internal int? WantedManagers =>
         Cluster.Managers switch
         {
@@ -136,7 +133,7 @@ public sealed class SwarmNodeOptions
             var count => count,
         };
 
-    /// <summary>Creates a copy that shares nothing with these options.</summary>
+    /// <summary>Creates a deep copy of these options.</summary>
     internal SwarmNodeOptions Copy()
     {
         var copy = (SwarmNodeOptions)MemberwiseClone();
@@ -153,7 +150,7 @@ public sealed class SwarmNodeOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: a value is missing or not valid. The message names the option and says what to do.
+    /// InvalidArgument: a value is missing or invalid. The message identifies the option and the fix.
     /// </exception>
     internal void Validate()
     {

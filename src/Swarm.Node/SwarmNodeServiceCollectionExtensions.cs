@@ -24,24 +24,23 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds a cluster node without optional features. Most applications call <c>AddSwarmNode</c> from Swarm.Hosting instead.</summary>
 public static class SwarmNodeServiceCollectionExtensions
 {
-    // It is longer than the usual cache of DNS, which can hide a stopping host from its successor.
+    // Longer than a typical DNS TTL, because cached records can hide a stopping host from its successor.
     private static readonly TimeSpan MaxHandoverTimeout = TimeSpan.FromSeconds(45);
 
     /// <summary>
     /// Adds a node without jobs, keys or locks. It starts and stops with the host. Add executors or features to the returned builder.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
+    /// <param name="services">The service collection.</param>
     /// <param name="configure">
-    /// Sets the options of the node. Default: no changes. Then the node creates its own cluster, which only this machine can reach.
+    /// An optional callback that configures the node. By default, the node creates a cluster reachable only from this machine.
     /// </param>
-    /// <returns>The builder, to add work and executors.</returns>
+    /// <returns>A builder for adding work and executors.</returns>
     /// <remarks>
-    /// The node is checked when the host starts. If an option is not valid, the start throws an <see cref="OptionsValidationException"/>. If
-    /// the node cannot start for another reason, it throws a <see cref="SwarmException"/>. Examples are a node without work and a port that is
-    /// in use.
+    /// The node is validated at host startup. Invalid options cause an <see cref="OptionsValidationException"/>. Other startup failures,
+    /// such as a port conflict or having no work registered, cause a <see cref="SwarmException"/>.
     /// <para>
-    /// In a web application, this method decorates the <c>IServer</c> of Kestrel. The only effect: if the host is stopped while the node starts,
-    /// the application ends normally, and not with an <see cref="OperationCanceledException"/> of Kestrel.
+    /// In a web application, this method decorates Kestrel's <c>IServer</c>, solely so that stopping the host during node startup results
+    /// in a clean exit rather than an <see cref="OperationCanceledException"/>.
     /// </para>
     /// </remarks>
     public static ISwarmBuilder AddSwarmNodeCore(this IServiceCollection services, Action<SwarmNodeOptions>? configure = null)
@@ -104,15 +103,14 @@ public static class SwarmNodeServiceCollectionExtensions
     }
 
     /// <summary>Adds a node without jobs, keys or locks, and reads its options from configuration.</summary>
-    /// <param name="services">The services of the application.</param>
+    /// <param name="services">The service collection.</param>
     /// <param name="configuration">
-    /// A section whose keys are the paths in <see cref="SwarmNodeOptions"/>, such as <c>Peers</c> and <c>Addresses:Listen</c>.
-    /// A list is an array, or a text with commas. A time has the form
-    /// <c>90s</c> or <c>00:01:30</c>. The section can be empty or missing.
+    /// A section whose keys are <see cref="SwarmNodeOptions"/> property paths, such as <c>Peers</c> and <c>Addresses:Listen</c>. Lists are
+    /// arrays or comma-separated strings, and durations are written as <c>90s</c> or <c>00:01:30</c>. The section can be empty or missing.
     /// </param>
     /// <param name="featureSections">The names of child sections that features read and validate themselves.</param>
-    /// <returns>The builder, to add work and executors.</returns>
-    /// <remarks>If a key is unknown or its value has the wrong form, the start of the host throws a <see cref="SwarmException"/> that names the key.</remarks>
+    /// <returns>A builder for adding work and executors.</returns>
+    /// <remarks>An unknown key or malformed value fails host startup with a <see cref="SwarmException"/> that identifies the key.</remarks>
     /// <exception cref="ArgumentException">A feature section's name is empty, nested, or used by the node.</exception>
     public static ISwarmBuilder AddSwarmNodeCore(
         this IServiceCollection services,
@@ -143,8 +141,8 @@ public static class SwarmNodeServiceCollectionExtensions
 
     private static SwarmNode CreateNode(IServiceProvider services)
     {
-        // First check what can be wrong, then create services that open files. Create the directory before the executors, because they
-        // store data in it. Its error messages are the clearest. It is also unlocked only after the executors have stopped.
+        // Validate before resolving services that open files. Resolve the state directory before the executors that store data in it: it
+        // gives the clearest errors, and this order keeps it locked until they have stopped.
         SwarmNodeOptions options = services.GetRequiredService<IOptions<SwarmNodeOptions>>().Value;
         IServiceProviderIsService? registered = services.GetService<IServiceProviderIsService>();
         if (registered?.IsService(typeof(IExecutor)) == false)
@@ -176,7 +174,7 @@ public static class SwarmNodeServiceCollectionExtensions
             Issuer = services.GetRequiredService<CertificateIssuer>(),
             Mailboxes = services.GetRequiredService<IMailboxFactory>(),
             Ids = ids,
-            // So a test that replaces the generator also gets the same random delays in each run.
+            // Seed from the ID generator so that tests that replace it also get deterministic delays.
             Seed = BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes(ids.NewId()))),
             Loggers = services.GetRequiredService<LimitedLoggerFactory>(),
             Executors = executors,
@@ -201,20 +199,20 @@ public static class SwarmNodeServiceCollectionExtensions
             HandoverTimeout = GetHandoverTimeout(services),
         };
 
-        // A worker must report wrong options now, and not at its promotion.
+        // Fail fast on invalid manager options, rather than when a worker is promoted.
         dependencies.Consensus.Validate();
         manager.ValidateLimits();
         return new SwarmNode(options, dependencies);
     }
 
-    // The rest of the time is for the stop of the node's parts.
+    // Reserve the rest of the shutdown timeout for stopping the node's components.
     private static TimeSpan GetHandoverTimeout(IServiceProvider services)
     {
         TimeSpan limit = (StopTimes.Of(services).Timeout * 2 / 3) ?? SwarmNodeDependencies.DefaultHandoverTimeout;
         return limit < MaxHandoverTimeout ? limit : MaxHandoverTimeout;
     }
 
-    // A node with another store for its identity has no directory.
+    // A node with a custom identity store has no state directory.
     private static GatewayStorage? FindGatewayStorage(IServiceProvider services)
     {
         SwarmNode node = services.GetRequiredService<SwarmNode>();
@@ -242,12 +240,12 @@ public static class SwarmNodeServiceCollectionExtensions
 
         if (string.IsNullOrEmpty(agent.VolumeDirectory))
         {
-            // Storage plugins have another working directory.
+            // Use an absolute path because storage plugins have a different working directory.
             agent.VolumeDirectory = Path.Combine(Path.GetFullPath(node.StateDirectory), "volumes");
         }
 
-        // After the shutdown timeout of the host, the process ends and everything that still runs is killed. Stop the tasks after 90 % of
-        // this time, so that the node can still report to the manager.
+        // When the host's shutdown timeout expires, the process exits and anything still running is killed. Stop tasks at 90% of the
+        // timeout to leave time to report to the manager.
         if (StopTimes.Of(services).Timeout * 0.9 is { } limit && limit < agent.DrainTimeout)
         {
             agent.DrainTimeout = limit;

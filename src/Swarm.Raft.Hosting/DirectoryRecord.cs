@@ -7,10 +7,10 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Hosting;
 
 /// <summary>
-/// Identifies the directory of a member. The record is durable before another member receives it. So a member with an empty directory is
-/// never mistaken for its predecessor.
+/// Identifies a member's data directory. The record is persisted before it is shared, so a member with an empty directory is never mistaken
+/// for its predecessor.
 /// </summary>
-/// <param name="Directory">A random number, made when the directory was empty.</param>
+/// <param name="Directory">A random number, generated when the directory is initialized.</param>
 internal sealed record DirectoryRecord(ulong Directory)
 {
     private const string FileName = "member";
@@ -18,37 +18,38 @@ internal sealed record DirectoryRecord(ulong Directory)
     private const byte Version = 1;
 
     /// <summary>
-    /// Gets the id of the history to which the log belongs. 0 for a log without a record, and before a list of first members
-    /// is known.
+    /// Gets the id of the history that the log belongs to, or 0 if the log has no record or the initial members are not yet known.
     /// </summary>
     internal ulong History { get; init; }
 
-    /// <summary>Gets the id in the Raft group; 0 if this member has not started yet.</summary>
+    /// <summary>Gets the member's Raft id, or 0 if it has not started yet.</summary>
     internal ulong Id { get; init; }
 
-    /// <summary>Gets the first members of the group, by configured id. Empty if this member joined later.</summary>
+    /// <summary>Gets the group's initial members by configured id, or an empty map if this member joined later.</summary>
     internal ImmutableSortedDictionary<ulong, FirstMember> First { get; init; } = ImmutableSortedDictionary<ulong, FirstMember>.Empty;
 
     /// <summary>
-    /// Gets whether this member has seen a group before it started. Then it never takes part in the first start of another group, also if
-    /// nobody else responds later.
+    /// Gets whether this member saw an existing group before starting. If so, it never bootstraps another, even if that group stops
+    /// responding.
     /// </summary>
     internal bool KnowsGroup { get; init; }
 
-    /// <summary>Returns whether this directory belongs to one of the first members.</summary>
+    /// <summary>Returns whether this directory belongs to an initial member.</summary>
     internal bool IsFirst(ulong configuredId) => IsFirst(configuredId, Directory);
 
-    /// <summary>Returns whether the list of first members contains a directory.</summary>
+    /// <summary>Returns whether the given directory belongs to an initial member.</summary>
     internal bool IsFirst(ulong configuredId, ulong directory) =>
         First.TryGetValue(configuredId, out FirstMember member) && member.Directory == directory;
 
-    /// <summary>Opens the directory of a member. If it is damaged and the group has other members, its files are moved aside first.</summary>
-    /// <param name="options">The options of the log.</param>
-    /// <param name="identity">The group, and the id in the options of the member.</param>
-    /// <param name="hasOthers">Whether the options name other members.</param>
-    /// <param name="onDamage">Receives the damage, and the directory with the old files.</param>
-    /// <returns>The log, its content, and the identity of the directory. This is null if the member must start as if it was empty.</returns>
-    /// <exception cref="LogCorruptedException">The directory is damaged, and no other member can repair it.</exception>
+    /// <summary>
+    /// Opens a member's data directory. If it is corrupt and the group has other members, its files are moved aside first.
+    /// </summary>
+    /// <param name="options">The log options.</param>
+    /// <param name="identity">The group and the member's configured id.</param>
+    /// <param name="hasOthers">Whether other members are configured.</param>
+    /// <param name="onDamage">Called with the corruption error and the directory that the old files were moved to.</param>
+    /// <returns>The log, its contents and the directory record. The record is null if the directory must be treated as empty.</returns>
+    /// <exception cref="LogCorruptedException">The directory is corrupt and cannot be repaired from another member.</exception>
     internal static (RaftDisk Disk, RaftRecovery Found, DirectoryRecord? Record) Open(
         RaftDiskOptions options,
         LogIdentity identity,
@@ -94,7 +95,7 @@ internal sealed record DirectoryRecord(ulong Directory)
             return old.Path;
         }
 
-        // The member returns as a new one.
+        // The member will rejoin with a new id.
         old.Move(options.Directory, reason);
         files.Delete(path);
         files.SyncDirectory(options.Directory);
@@ -118,7 +119,7 @@ internal sealed record DirectoryRecord(ulong Directory)
     {
         DirectoryRecord? record = Read(files, directory);
 
-        // The first log has the term 1. A member starts only after its record has an id.
+        // The bootstrap log is at term 1, and a member never starts before its record has an id.
         bool hasStarted = found.State.HardState is { Term: > 1 } or { IsRepairing: true };
         if (hasOthers && hasStarted && record is null or { Id: 0 })
         {
@@ -131,16 +132,13 @@ internal sealed record DirectoryRecord(ulong Directory)
             return found.IsNew ? null : new DirectoryRecord(0) { Id = configuredId };
         }
 
-        // The log was written before the member started. So an empty log was lost, and the member may have voted.
+        // The log is written before the member starts, so an empty log means data loss, possibly including a vote.
         bool isLogLost = record.Id != 0 && found.IsNew && (found.HasNoFiles || record.IsFirst(configuredId));
         return isLogLost ? null : record;
     }
 
-    /// <summary>
-    /// Writes the record of a new member. If it is one of the first members and can start now, this method first writes the log with which
-    /// all of them start.
-    /// </summary>
-    /// <returns>The state with which the member starts.</returns>
+    /// <summary>Writes a new member's record. For an initial member that is ready to start, writes the bootstrap log first.</summary>
+    /// <returns>The member's initial state.</returns>
     /// <exception cref="LogIOException">The disk failed.</exception>
     internal RaftInitialState Save(IBlockFileSystem files, string directory, RaftDisk disk, ulong configuredId)
     {
@@ -199,7 +197,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         }
     }
 
-    /// <summary>Replaces the record. It is durable on return.</summary>
+    /// <summary>Durably replaces the record.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     internal void Write(IBlockFileSystem files, string directory)
     {
@@ -243,7 +241,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         return bytes.ToArray();
     }
 
-    /// <exception cref="FormatException">The data is not a record of this version.</exception>
+    /// <exception cref="FormatException">The data is malformed or has an unsupported version.</exception>
     internal static DirectoryRecord Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);
@@ -270,5 +268,5 @@ internal sealed record DirectoryRecord(ulong Directory)
     }
 }
 
-/// <summary>One of the first members of a group.</summary>
+/// <summary>One of a group's initial members.</summary>
 internal readonly record struct FirstMember(ulong Directory, string Address);

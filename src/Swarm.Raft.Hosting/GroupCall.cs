@@ -17,7 +17,7 @@ internal sealed class GroupCall(CallDeadline deadline, CancellationToken caller)
 
     internal TimeSpan Remaining => deadline.Remaining;
 
-    /// <summary>Gets or sets the error of the first attempt that may have taken effect. Null if there was no such attempt.</summary>
+    /// <summary>Gets or sets the error from the first attempt that may have taken effect, if any.</summary>
     internal RaftException? Unanswered { get; set; }
 
     /// <summary>Gets or sets how many forwarded attempts have timed out.</summary>

@@ -3,10 +3,10 @@ using System.Globalization;
 
 namespace Swarm.Raft.Hosting;
 
-/// <summary>Says what to do after an error of a group.</summary>
+/// <summary>Builds actionable error messages for a group.</summary>
 internal static class GroupErrors
 {
-    /// <summary>Returns what the user must do after an error that stopped a member.</summary>
+    /// <summary>Returns recovery advice for an error that stopped a member.</summary>
     internal static string GetAdvice(Exception failure, bool isInApply, string directory)
     {
         if (failure is RaftStateException)
@@ -24,7 +24,7 @@ internal static class GroupErrors
         return "Correct the cause, then start this program again.";
     }
 
-    /// <summary>Says why a member with an empty directory has not started yet, and what to do.</summary>
+    /// <summary>Explains why a member with an empty directory has not started yet, and what to do.</summary>
     internal static string DescribeStart(RaftGroupOptions options, MemberStart start)
     {
         string add = $"AddMemberAsync({options.Id}, \"{options.Members.GetValueOrDefault(options.Id)}\")";
@@ -57,10 +57,10 @@ internal static class GroupErrors
                 + $"{string.Join(", ", start.Missing.Select(id => $"{id} ({options.Members[id]})"))}. Start their programs, or check the network.";
     }
 
-    /// <summary>Describes a group that cannot have a leader again.</summary>
+    /// <summary>Describes a group that has permanently lost quorum.</summary>
     /// <param name="group">The name of the group.</param>
     /// <param name="lost">The ids of the members that lost their directories.</param>
-    /// <param name="reports">The reports of the other members.</param>
+    /// <param name="reports">The other members' reports.</param>
     internal static string DescribeLostQuorum(string group, ulong[] lost, ICollection<MemberReport> reports)
     {
         MemberReport best = MemberReport.FindLatest(reports);
@@ -89,7 +89,7 @@ internal static class GroupErrors
     /// <summary>Describes a group without a leader.</summary>
     /// <param name="group">The name of the group.</param>
     /// <param name="members">The ids of all members.</param>
-    /// <param name="unreachable">The ids of the members to which this member cannot connect.</param>
+    /// <param name="unreachable">The ids of the members that this member cannot reach.</param>
     internal static string DescribeNoLeader(string group, IEnumerable<ulong> members, IEnumerable<ulong> unreachable)
     {
         ulong[] all = [.. members];

@@ -3,10 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Raft.Hosting;
 
-/// <summary>
-/// All log messages of a group. The ids and names of the events are part of the public API: new ones can be added, but existing ones do not
-/// change.
-/// </summary>
+/// <summary>Log messages for a Raft group. Event ids and names are public API, so existing ones must not change.</summary>
 internal static partial class GroupLog
 {
     [LoggerMessage(

@@ -26,7 +26,7 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
 
     internal RaftAddresses Addresses => _addresses;
 
-    /// <summary>Gets what the state machine of the program has thrown. It is set before any call fails because of it.</summary>
+    /// <summary>Gets the exception thrown by the application's state machine. It is set before any call fails because of it.</summary>
     internal Exception? Failure => _failure;
 
     /// <exception cref="RaftException">The state machine was busy for the whole timeout.</exception>
@@ -50,7 +50,7 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         }
     }
 
-    /// <summary>Waits until the state contains an entry.</summary>
+    /// <summary>Waits until the entry at the given index has been applied.</summary>
     internal Task WaitForAsync(ulong index)
     {
         if (AppliedIndex >= index)
@@ -77,7 +77,7 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         {
             _applyCommand ??= ApplyCommand;
 
-            // The log also contains membership changes, and an entry without data at the start of each term.
+            // The log also contains membership changes and an empty entry at the start of each term.
             byte[]? result = entry.Type == EntryType.Normal && !entry.Data.IsEmpty ? _sessions.Apply(entry, _applyCommand) : null;
             SetApplied(entry.Index);
             return new AppliedEntry(entry.Index, result);

@@ -11,13 +11,13 @@ internal enum GroupRequestKind : byte
     ChangeMember = 2,
     ReplaceMember = 3,
 
-    /// <summary>Tests a path. The last member on it responds immediately, and ignores the data.</summary>
+    /// <summary>Probes a route. The last hop responds immediately and ignores the payload.</summary>
     Ping = 4,
 }
 
 /// <summary>
-/// Encodes requests to the leader and its responses. A response has one byte for the status, 8 bytes for the index or the leader, and the
-/// result or a text.
+/// Encodes forwarded requests and their responses. A response is a status byte, an 8-byte index or leader id, and the result or error
+/// message.
 /// </summary>
 internal static class GroupRequest
 {
@@ -63,7 +63,7 @@ internal static class GroupRequest
 
     internal static byte[] EncodeError(string message) => Encode(Failed, 0, Encoding.UTF8.GetBytes(message));
 
-    /// <summary>Returns the result, or throws the error of the leader.</summary>
+    /// <summary>Returns the result, or throws the leader's error.</summary>
     internal static (ulong Index, byte[] Result) Decode(ReadOnlySpan<byte> response)
     {
         if (response.Length < HeadBytes)
@@ -90,9 +90,9 @@ internal static class GroupRequest
     }
 }
 
-/// <summary>The request of a member that lost its directory: the leader adds it with a new id, and removes the old member.</summary>
+/// <summary>Asks the leader to add a member that lost its directory under a new id, and to remove its old id.</summary>
 /// <param name="Id">The new id.</param>
-/// <param name="ConfiguredId">The id in the options of the member.</param>
+/// <param name="ConfiguredId">The member's configured id.</param>
 /// <param name="Address">The address of the member.</param>
 internal readonly record struct ReplaceRequest(ulong Id, ulong ConfiguredId, string Address)
 {

@@ -4,21 +4,21 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Hosting;
 
-/// <summary>The information that a member gives to members that are starting, or that have no leader.</summary>
-/// <param name="ConfiguredId">The id in the options of the member. It stays the same if the directory is lost.</param>
-/// <param name="Record">The identity of its directory.</param>
+/// <summary>The status that a member reports to peers that are starting or have no leader.</summary>
+/// <param name="ConfiguredId">The member's configured id, which stays the same if its directory is lost.</param>
+/// <param name="Record">The member's directory record.</param>
 internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
 {
-    /// <summary>Gets the leader that the member knows; 0 if there is none.</summary>
+    /// <summary>Gets the leader known to the member, or 0 if there is none.</summary>
     internal ulong Leader { get; init; }
 
-    /// <summary>Gets the last applied entry.</summary>
+    /// <summary>Gets the index of the last applied entry.</summary>
     internal ulong Applied { get; init; }
 
-    /// <summary>Gets the term and the index of the last entry in the log. It can be committed before this member knows that.</summary>
+    /// <summary>Gets the term and index of the last log entry, which may be committed without this member knowing yet.</summary>
     internal (ulong Term, ulong Index) Last { get; init; }
 
-    /// <summary>Gets the members of the group after the last applied entry.</summary>
+    /// <summary>Gets the group's membership as of the last applied entry.</summary>
     internal IReadOnlyList<ReportedMember> Members { get; init; } = [];
 
     internal byte[] Encode()
@@ -46,7 +46,7 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
         return bytes.ToArray();
     }
 
-    /// <exception cref="FormatException">The data is not a report of this version.</exception>
+    /// <exception cref="FormatException">The data is malformed or has an unsupported version.</exception>
     internal static MemberReport Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);
@@ -68,9 +68,12 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
         return report with { Members = members };
     }
 
-    /// <summary>Finds the voters that lost their directories, if the other voters are no majority. A joint configuration needs two.</summary>
-    /// <param name="reports">The reports of all members, by address. Members that do not respond are missing.</param>
-    /// <returns>The ids of the lost voters; empty if the group can still have a leader.</returns>
+    /// <summary>
+    /// Finds the voters that lost their directories, if the rest cannot form a quorum. A joint configuration needs a majority in both
+    /// halves.
+    /// </summary>
+    /// <param name="reports">The reports from the members that responded, by address.</param>
+    /// <returns>The ids of the lost voters, or an empty array if the group can still elect a leader.</returns>
     internal static ulong[] FindLostQuorum(IReadOnlyDictionary<string, MemberReport> reports)
     {
         MemberReport? newest = reports.Values.Where(static r => r.Record.Id != 0).MaxBy(static r => r.Applied);
@@ -89,7 +92,7 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
 
         ulong[] lost =
         [
-            // Another program can have the earlier address of a voter that moved. And a first member may not have started yet.
+            // Another process may have taken over a voter's old address, and an initial member may not have started yet.
             .. newest
                 .Members.Where(m =>
                     m.CanVote
@@ -105,18 +108,18 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
         return Majority.Vote(voters, id => !lost.Contains(id)) == VoteResult.Lost ? lost : [];
     }
 
-    /// <summary>Finds the member that can continue alone with the fewest lost entries.</summary>
-    /// <param name="reports">The reports of all members. At least one of them has started.</param>
+    /// <summary>Finds the member that would lose the fewest entries by continuing alone.</summary>
+    /// <param name="reports">The members' reports. At least one member must have started.</param>
     internal static MemberReport FindLatest(IEnumerable<MemberReport> reports) =>
-        // Only a voter can continue alone. The last applied entry is not enough: later entries can also be committed.
+        // Only a voter can continue alone. Compare last log entries, because unapplied entries may also be committed.
         reports.Where(static r => r.Record.Id != 0).MaxBy(static r => (r.Members.Any(m => m.CanVote && m.Id == r.Record.Id), r.Last))!;
 }
 
-/// <summary>A member of a group, as another member knows it.</summary>
+/// <summary>A group member, as reported by another member.</summary>
 /// <param name="Id">Its id in the group.</param>
 /// <param name="IsVoter">Whether it can vote.</param>
-/// <param name="Address">Its address; empty if it is unknown.</param>
-/// <param name="IsOutgoingVoter">Whether it can vote in the other half of a joint configuration.</param>
+/// <param name="Address">Its address, or an empty string if unknown.</param>
+/// <param name="IsOutgoingVoter">Whether it votes in the outgoing half of a joint configuration.</param>
 internal readonly record struct ReportedMember(ulong Id, bool IsVoter, string Address, bool IsOutgoingVoter = false)
 {
     internal bool CanVote => IsVoter || IsOutgoingVoter;

@@ -4,15 +4,13 @@ using System.Collections.Immutable;
 namespace Swarm.Raft.Hosting;
 
 /// <summary>
-/// Decides how a member with an empty directory starts. It has no clock, disk or network. The caller asks all <see cref="Peers"/> for their
-/// reports, and writes <see cref="Record"/> after each change, before another member receives it.
-/// <para>The first start of a group needs every configured member once. The member with the lowest id makes a list of all directories. Each
-/// other member writes this list to its disk. Then the first member starts, and the others start when they see a started member. A majority
-/// of empty directories is not enough: one member may have lost its directory, another one may start for the first time, and the third one
-/// may have all data.</para>
-/// <para>A member whose directory is not in the list of an existing group has lost its directory. It may have voted, and others may count on
-/// entries that it had. So it never uses its old id again. While the group has a leader, it starts as a new member, and the group replaces
-/// the old one.</para>
+/// Decides how a member with an empty directory starts. It uses no clock or I/O: the caller polls <see cref="Peers"/> for reports, and
+/// persists each change to <see cref="Record"/> before sharing it.
+/// <para>Bootstrapping a group requires every configured member. The member with the lowest id proposes a list of all directories, and
+/// starts once the others have persisted it. The others start when they see a started member. A majority of empty directories is not
+/// enough: one member may have lost its directory and a second may be new, while the third holds all the data.</para>
+/// <para>A member whose directory is missing from an existing group's list has lost its data. It may have cast votes or acknowledged
+/// entries, so it never reuses its old id. Once the group has a leader, it joins as a new member and replaces the old one.</para>
 /// </summary>
 internal sealed class MemberStart
 {
@@ -25,10 +23,10 @@ internal sealed class MemberStart
     private readonly SortedDictionary<string, MemberReport> _reports = new(StringComparer.Ordinal);
 
     /// <param name="id">The configured id of this member.</param>
-    /// <param name="configured">The addresses of the first members, by configured id. With this member.</param>
-    /// <param name="joins">True if this member waits for an invitation of an existing group.</param>
-    /// <param name="record">The record in the directory; null if the directory is empty.</param>
-    /// <param name="random">Makes random numbers.</param>
+    /// <param name="configured">The addresses of the initial members, including this one, by configured id.</param>
+    /// <param name="joins">Whether to wait for an invitation from an existing group.</param>
+    /// <param name="record">The stored record, or null if the directory is empty.</param>
+    /// <param name="random">The random number generator.</param>
     internal MemberStart(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, DirectoryRecord? record, Func<ulong> random)
     {
         _id = id;
@@ -44,16 +42,16 @@ internal sealed class MemberStart
         }
     }
 
-    /// <summary>Gets the identity of the directory. Write it when <see cref="Version"/> changes.</summary>
+    /// <summary>Gets the directory record. Persist it whenever <see cref="Version"/> changes.</summary>
     internal DirectoryRecord Record { get; private set; }
 
-    /// <summary>Gets the number of changes of <see cref="Record"/>.</summary>
+    /// <summary>Gets the number of times <see cref="Record"/> has changed.</summary>
     internal int Version { get; private set; }
 
-    /// <summary>Gets whether the member can start. Before that, it must not vote.</summary>
+    /// <summary>Gets whether the member can start. It must not vote until then.</summary>
     internal bool IsDecided => Record.Id != 0;
 
-    /// <summary>Gets the addresses of the members to ask.</summary>
+    /// <summary>Gets the addresses of the members to poll.</summary>
     internal IEnumerable<string> Peers =>
         _configured
             .Values.Concat(_reports.Values.SelectMany(static r => r.Members).Select(static m => m.Address))
@@ -61,18 +59,20 @@ internal sealed class MemberStart
             .Distinct(StringComparer.Ordinal)
             .Order(StringComparer.Ordinal);
 
-    /// <summary>Gets the configured ids of the members that did not respond to the last question.</summary>
+    /// <summary>Gets the configured ids of the members that did not answer the last poll.</summary>
     internal IReadOnlyList<ulong> Missing =>
         [.. _configured.Where(m => m.Key != _id && !_reports.ContainsKey(m.Value)).Select(static m => m.Key)];
 
-    /// <summary>Gets the last reports, by address.</summary>
+    /// <summary>Gets the latest reports, by address.</summary>
     internal IReadOnlyDictionary<string, MemberReport> Reports => _reports;
 
-    /// <summary>Includes the response of a member.</summary>
+    /// <summary>Processes a member's response.</summary>
     /// <param name="address">The address of the member.</param>
-    /// <param name="report">Its report; null if it did not respond.</param>
-    /// <param name="version">The <see cref="Version"/> when the question was sent. A response to an earlier question is ignored, because it
-    /// may come from a directory that no longer exists.</param>
+    /// <param name="report">Its report, or null if it did not respond.</param>
+    /// <param name="version">
+    /// The <see cref="Version"/> when the request was sent. Stale responses are ignored, because they may describe a directory that no
+    /// longer exists.
+    /// </param>
     internal void Receive(string address, MemberReport? report, int version)
     {
         if (IsDecided || version != Version)
@@ -93,7 +93,7 @@ internal sealed class MemberStart
         }
         else if (_joins || Record.KnowsGroup)
         {
-            // It waits for the group.
+            // Keep waiting for the existing group.
         }
         else if (_id == _configured.Keys.First())
         {
@@ -106,22 +106,21 @@ internal sealed class MemberStart
     }
 
     /// <summary>
-    /// Starts a group with one member, if no other member is configured and no group knows this one. If the member has an address, first wait
-    /// for some time: if a group had added members to this one, its leader connects to this address.
+    /// Bootstraps a single-member group, unless other members are configured or an existing group is known. A member with an address should
+    /// wait before calling this, so that if its group has since grown, the leader has time to connect.
     /// </summary>
     internal void StartAlone()
     {
         if (!IsDecided && !_joins && _configured.Count == 1 && !Record.KnowsGroup)
         {
-            // The first call makes the list, and the second one starts.
+            // The first call creates the initial member list, and the second starts the member.
             Propose();
             Propose();
         }
     }
 
     /// <summary>
-    /// Accepts the invitation of a group. The group sends it before it adds the member, and never afterwards. So the member can use this id
-    /// although its log is empty.
+    /// Accepts an invitation to a group. Invitations are only sent before the member is added, so the id is safe to use with an empty log.
     /// </summary>
     internal void Invite(ulong history, ulong id)
     {
@@ -131,7 +130,7 @@ internal sealed class MemberStart
         }
     }
 
-    /// <summary>Returns whether a member received this id because it had lost its directory.</summary>
+    /// <summary>Returns whether an id was generated for a member that lost its directory.</summary>
     internal static bool IsReplacement(ulong id) => id >= MinNumber;
 
     /// <summary>Returns the ids that a host used before it lost its directory, and that the group has yet to remove.</summary>
@@ -154,12 +153,12 @@ internal sealed class MemberStart
         DirectoryRecord other = member.Record;
         if (other.IsFirst(_id, Record.Directory))
         {
-            // This member accepted the list, but did not see the start.
+            // This member accepted the initial member list, but missed the group's startup.
             Change(Record with { History = other.History, Id = _id, First = other.First });
         }
         else if (other.History == Record.History && Record.IsFirst(_id))
         {
-            // The same, but the other member joined later and does not know the list.
+            // As above, but the other member joined later and does not have the list.
             Change(Record with { Id = _id });
         }
         else if (member.Leader != 0 && member.Members.Any(m => m.Id == _id || (m.Address == _address && _address.Length > 0)))
@@ -175,7 +174,7 @@ internal sealed class MemberStart
         }
         else if (!Record.KnowsGroup)
         {
-            // The other configured members may also be empty, and this response may be the last one for a long time.
+            // Remember the group: it may not respond again for a long time, and the other configured members may be empty too.
             Change(Record with { KnowsGroup = true });
         }
     }
@@ -233,6 +232,6 @@ internal sealed class MemberStart
         Version++;
     }
 
-    // Numbers with 52 bits have no collisions in practice, differ from all configured ids, and are exact in JSON.
+    // 52-bit numbers don't collide with each other or with configured ids in practice, and JSON represents them exactly.
     private ulong NextNumber() => (_random() >> 13) | MinNumber;
 }

@@ -9,18 +9,17 @@ public partial class RaftGroup
     private int _publishing;
 
     /// <summary>
-    /// Adds a member. Start its program with <see cref="RaftGroupOptions.Join"/>, before or after this call. First the new member receives
-    /// the complete state. Only then can it vote, so it never blocks the group. If the member already exists, this call continues an
-    /// interrupted addition or changes the address.
+    /// Adds a member. Start it with <see cref="RaftGroupOptions.Join"/>, before or after this call. It becomes a voter only after catching
+    /// up, so it never blocks the group. If the member already exists, this call resumes an interrupted addition or updates its address.
     /// </summary>
-    /// <param name="id">The id of the new member: not 0, and never used before.</param>
+    /// <param name="id">The new member's id, which must be nonzero and never used before.</param>
     /// <param name="address">Its address, such as <c>10.0.0.4:7001</c> or <c>host:7001</c>.</param>
     /// <param name="cancellationToken">Cancels the call. The member may still be added.</param>
-    /// <returns>A task that ends when the member can vote.</returns>
+    /// <returns>A task that completes when the member is a voter.</returns>
     /// <exception cref="RaftException">
-    /// <see cref="RaftErrorCode.InvalidChange"/>: the host at this address does not wait to join with this id, or another call removed the
-    /// new member. Other codes: <see cref="RaftGroupOptions.RequestTimeout"/> elapsed, for example while the member was still receiving a
-    /// large state. The transfer continues; call this method again with the same arguments to finish adding the member.
+    /// <see cref="RaftErrorCode.InvalidChange"/>: the host at this address is not waiting to join with this id, or another call removed the
+    /// new member. Other codes: <see cref="RaftGroupOptions.RequestTimeout"/> elapsed, for example during a large state transfer. The
+    /// transfer continues; retry with the same arguments to finish adding the member.
     /// </exception>
     /// <exception cref="ArgumentException">The id is 0, or belonged to a removed member.</exception>
     /// <exception cref="FormatException">The address is not valid.</exception>
@@ -70,18 +69,19 @@ public partial class RaftGroup
     }
 
     /// <summary>
-    /// Removes a member. If it is the leader, it first transfers its leadership. Has no effect if the member was already removed. Stop the
-    /// program of the removed member: it no longer receives changes. Its id must never be used again.
+    /// Removes a member, transferring leadership first if it is the leader. Has no effect if the member was already removed. A removed
+    /// member no longer receives changes and should be shut down. Never reuse its id.
     /// </summary>
     /// <param name="id">The id of the member.</param>
-    /// <param name="cancellationToken">Ends the wait. The member can still be removed.</param>
-    /// <returns>A task that ends when the member is removed.</returns>
+    /// <param name="cancellationToken">Cancels the call. The member may still be removed.</param>
+    /// <returns>A task that completes when the member has been removed.</returns>
     /// <exception cref="RaftException">
-    /// <see cref="RaftErrorCode.InvalidChange"/>: it is the last member that can vote. Other codes: there is no leader, the outcome is
-    /// unknown, or too few of the other members are reachable. Then call this method again.
+    /// <see cref="RaftErrorCode.InvalidChange"/>: the member is the last voter. Other codes can be retried: there is no leader, the outcome
+    /// is unknown, or too few other members are reachable.
     /// </exception>
-    /// <exception cref="ArgumentException">The group never had this member. Or the member lost its directory, and its program returned with
-    /// another id: the message contains it.</exception>
+    /// <exception cref="ArgumentException">
+    /// The member never belonged to the group, or it lost its directory and rejoined with the new id given in the message.
+    /// </exception>
     public virtual async Task RemoveMemberAsync(ulong id, CancellationToken cancellationToken = default)
     {
         using GroupCall call = BeginCall(cancellationToken);
@@ -89,7 +89,7 @@ public partial class RaftGroup
         RaftAddresses addresses = Machine.Addresses;
         if (addresses.Members.ContainsKey(id))
         {
-            // A removed member may never receive its own removal, so it must not wait for that.
+            // A removed member may never receive the entry that removes it, so it must not wait for it.
             byte[] change = new ConfChange(ConfChangeType.RemoveNode, id).Encode();
             await ExecuteAsync(GroupRequestKind.ChangeMember, change, call, waitForState: id != Id);
         }
@@ -112,7 +112,7 @@ public partial class RaftGroup
         }
     }
 
-    /// <summary>Changes a member on the leader. Rejects changes that could block the group.</summary>
+    /// <summary>Runs a membership change on the leader, rejecting any that could break quorum.</summary>
     private async Task<object?> ChangeMemberAsync(RaftNode node, ConfChange change, CancellationToken stop)
     {
         RaftStatus status = await GetLeaderStatusAsync(node);
@@ -139,7 +139,7 @@ public partial class RaftGroup
                 );
             }
 
-            // The next leader removes this member. If no other member is active now, the caller tries again.
+            // Leave the removal to the next leader. If no other member is active, the caller retries.
             StartTransfer(node, status);
             throw new RaftException(
                 $"Member {node.Id} is the leader, and no other member could replace it in time. Try again later.",
@@ -158,8 +158,8 @@ public partial class RaftGroup
             );
         if (change.Type != ConfChangeType.RemoveNode && Machine.Addresses.IsRemoved(change.NodeId))
         {
-            // Another call removed this member while it was being added. Without this check, the member could return, or AddMemberAsync
-            // would try forever.
+            // Another call removed this member while it was being added. Without this check, it could be added back, or AddMemberAsync
+            // could retry forever.
             throw new RaftException(
                 $"Member {change.NodeId} was removed from the Raft group '{Name}', and its id must not be used again. Use a new id and an empty directory.",
                 RaftErrorCode.InvalidChange
@@ -186,7 +186,7 @@ public partial class RaftGroup
             : throw new RaftException(RaftErrorCode.NotLeader, status.SoftState.Leader);
     }
 
-    /// <summary>Transfers the leadership to the voter with the most entries. Returns false if no other voter is active.</summary>
+    /// <summary>Starts a leadership transfer to the most up-to-date voter. Returns false if no other voter is active.</summary>
     private static bool StartTransfer(RaftNode node, RaftStatus status)
     {
         ulong next = MembershipRules.FindSuccessor(status);
@@ -211,17 +211,17 @@ public partial class RaftGroup
                     await Task.Delay(RetryDelay, limit.Token);
                 }
 
-                // The new leader commits the commands in progress. Wait until their callers have the results.
+                // Wait for the new leader to commit in-flight commands, so that their callers get results.
                 await node.ReadBarrierAsync(limit.Token);
             }
         }
         catch (Exception e) when (e is RaftException or OperationCanceledException)
         {
-            // The other members elect a leader themselves.
+            // The other members will hold an election instead.
         }
     }
 
-    /// <summary>Stores the address of this member in the log, if it has changed since the last start.</summary>
+    /// <summary>Records this member's address in the log if it has changed.</summary>
     private async Task PublishAddressAsync()
     {
         if (

@@ -61,7 +61,9 @@ public partial class RaftGroup
         }
     }
 
-    /// <summary>Finds a voter that reaches the leader and receives our large packets, which rules out a local fault. 0 if none.</summary>
+    /// <summary>
+    /// Finds a voter that can reach the leader and receive our large packets, which rules out a local fault. Returns 0 if there is none.
+    /// </summary>
     private async Task<ulong> FindWitnessAsync(RaftNode node, ForwardingRoute route)
     {
         foreach (ulong peer in node.Members.Voters.Where(id => id != node.Id && id != route.Leader))

@@ -9,8 +9,7 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Hosting;
 
 /// <summary>
-/// Starts this member. <see cref="MemberStart"/> decides how. This code only sends its questions, writes its record, and reports when a
-/// majority of the directories was lost.
+/// Performs the network and disk I/O for <see cref="MemberStart"/>, and reports when a majority of the data directories has been lost.
 /// </summary>
 public partial class RaftGroup
 {
@@ -33,7 +32,7 @@ public partial class RaftGroup
 
     private static ulong NextRandom() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
-    /// <summary>Removes all other members, and begins a new history. So the option has no effect at the next start.</summary>
+    /// <summary>Removes all other members and starts a new history, so that the option no longer matches after a restart.</summary>
     private DirectoryRecord ForceNewGroup(string directory, DirectoryRecord record)
     {
         ulong last = _disk!.LastIndex;
@@ -98,7 +97,7 @@ public partial class RaftGroup
             {
                 await AskUntilDecidedAsync(stop);
 
-                // Another thread may still write the record of an invitation, or that write failed.
+                // Make sure that the record is saved: another thread may still be writing it after an invitation, or may have failed to.
                 Update(static _ => { });
                 StartNode();
             }
@@ -112,7 +111,7 @@ public partial class RaftGroup
         }
         catch (OperationCanceledException)
         {
-            // The member stops.
+            // The member is stopping.
         }
 #pragma warning disable CA1031 // The error of the disk is reported by all later calls.
         catch (Exception e)
@@ -133,8 +132,8 @@ public partial class RaftGroup
             await Task.Delay(LookInterval, stop);
         }
 
-        // The leader of an existing group tries to connect every second. If this machine was off, the leader's system repeats its first
-        // packet after at most 4 s. So wait 4.5 s. With a loopback address, all members are on this machine, and 1.4 s are enough.
+        // An existing group's leader tries to connect every second, but if this machine was down, TCP can take up to 4 s to retransmit the
+        // SYN, so wait 4.5 s. With a loopback address, all members are local and 1.4 s is enough.
         string address = $"tcp://{Options.Members.GetValueOrDefault(Options.Id)}";
         bool isLocal = Uri.TryCreate(address, UriKind.Absolute, out Uri? own) && own.IsLoopback;
         int roundsBeforeAlone = isLocal ? LocalRoundsBeforeAlone : RoundsBeforeAlone;
@@ -189,7 +188,7 @@ public partial class RaftGroup
         return reports;
     }
 
-    /// <summary>Changes the state of the start, and writes it before another member receives it.</summary>
+    /// <summary>Updates the startup state and persists it before other members can see it.</summary>
     private void Update(Action<MemberStart> change)
     {
         lock (_starting)
@@ -222,7 +221,7 @@ public partial class RaftGroup
         }
         catch (FormatException)
         {
-            // The program has another version, so its response means the same as none.
+            // Treat a response from an incompatible version as no response.
             return null;
         }
     }
@@ -244,7 +243,7 @@ public partial class RaftGroup
             }
             catch (Exception e) when (e is RaftException or InvalidOperationException)
             {
-                // The member asks again until it can vote.
+                // The member keeps retrying until it is a voter.
             }
         }
 
@@ -280,7 +279,7 @@ public partial class RaftGroup
         }
     }
 
-    /// <summary>Asks a program to join this group, before the group adds it.</summary>
+    /// <summary>Invites a host to join this group, before it is added as a member.</summary>
     private async Task InviteAsync(ulong id, string address, CancellationToken stop)
     {
         byte[] request = new byte[17];
@@ -290,7 +289,7 @@ public partial class RaftGroup
         MemberReport? report;
         while ((report = await AskAsync(address, request, stop)) is null)
         {
-            // Its program does not run yet.
+            // The new member is not running yet.
             await Task.Delay(RetryDelay, stop);
         }
 
@@ -343,7 +342,9 @@ public partial class RaftGroup
         }
     }
 
-    /// <summary>Looks again each time: a lost directory may be back, or another member may have continued alone.</summary>
+    /// <summary>
+    /// Reevaluates quorum loss on every call, because a directory may have been restored or another member may have forced a new group.
+    /// </summary>
     private async Task FindLostQuorumAsync(ConcurrentDictionary<string, MemberReport> reports, CancellationToken stop)
     {
         reports[Options.Members.GetValueOrDefault(Options.Id, "")] = await CreateReportAsync(stop);
@@ -365,7 +366,7 @@ public partial class RaftGroup
         }
     }
 
-    /// <summary>Takes the next step to replace a member that lost its directory. The leader executes this.</summary>
+    /// <summary>Runs on the leader to perform the next step in replacing a member that lost its directory.</summary>
     private async Task<object?> ReplaceMemberAsync(RaftNode node, ReplaceRequest request, CancellationToken stop)
     {
         RaftStatus status = await GetLeaderStatusAsync(node);

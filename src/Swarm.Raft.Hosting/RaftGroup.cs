@@ -8,8 +8,8 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Hosting;
 
 /// <summary>
-/// This program's member of a Raft group: it replicates a state machine to all members. Any minority of the members can fail, and no
-/// acknowledged command is lost. All calls work on every member: a member that is not the leader forwards them. Thread-safe.
+/// The local member of a Raft group, which replicates a state machine. Any minority of members can fail without losing an acknowledged
+/// command. You can make calls on any member; followers forward them to the leader. This class is thread-safe.
 /// </summary>
 public partial class RaftGroup : IHostedService, IAsyncDisposable
 {
@@ -21,11 +21,11 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     private volatile Exception? _failure;
     private int _stopped;
 
-    /// <summary>Creates the member. <see cref="StartAsync"/> starts it. A host with <c>AddRaftGroup</c> does both.</summary>
-    /// <param name="name">The name of the group: 1 to 256 characters, the same on all members.</param>
+    /// <summary>Creates a member. Call <see cref="StartAsync"/> to start it, or use <c>AddRaftGroup</c> to have the host do both.</summary>
+    /// <param name="name">The group name, 1 to 256 characters long. It must be the same on all members.</param>
     /// <param name="options">The options. Do not change them after this call.</param>
     /// <param name="stateMachine">The state machine. Its results must be byte arrays or null.</param>
-    /// <param name="logger">Receives log messages. Null: no log.</param>
+    /// <param name="logger">The logger, or null to disable logging.</param>
     /// <exception cref="ArgumentException">The name or an option is not valid.</exception>
     public RaftGroup(string name, RaftGroupOptions options, IRaftStateMachine stateMachine, ILogger? logger = null)
     {
@@ -42,27 +42,26 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         Machine = new GroupMachine(stateMachine, OnMembersChanged);
     }
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes an instance for mocking. Override every member that the test uses.</summary>
     protected RaftGroup() { }
 
     /// <summary>Gets the name of the group.</summary>
     public virtual string Name => field ?? throw NotOverridden();
 
     /// <summary>
-    /// Gets the id of this member in the group. It is <see cref="RaftGroupOptions.Id"/>, unless the directory was lost: then this program
-    /// returned as a new member with another id.
+    /// Gets this member's id. This is <see cref="RaftGroupOptions.Id"/>, unless the member lost its directory and rejoined with a new id.
     /// </summary>
     public virtual ulong Id => _start is { IsDecided: true } start ? start.Record.Id : Options.Id;
 
-    /// <summary>Gets the addresses of the members, by id. Empty text for a member without an address.</summary>
+    /// <summary>Gets the member addresses by id. The value is an empty string for a member without an address.</summary>
     public virtual IReadOnlyDictionary<ulong, string> Members => Machine.Addresses.Members;
 
     /// <summary>
-    /// Gets the state machine. Other threads change it at any time, so use <see cref="ReadAsync{TState, TResult}"/> to read it.
+    /// Gets the state machine. Other threads can modify it at any time, so read it through <see cref="ReadAsync{TState, TResult}"/>.
     /// </summary>
     public virtual IRaftStateMachine StateMachine => field ?? throw NotOverridden();
 
-    /// <summary>Gets the error that stopped this member; null if there was none. All later calls fail.</summary>
+    /// <summary>Gets the error that stopped this member, if any. Once it is set, all calls fail.</summary>
     public virtual Exception? Failure => _failure ?? Machine.Failure;
 
     private RaftGroupOptions Options => field ?? throw NotOverridden();
@@ -70,13 +69,14 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     private GroupMachine Machine => field ?? throw NotOverridden();
 
     /// <summary>
-    /// Opens the directory, starts to listen and starts the member. Does not wait for a leader or for other members. If the directory is
-    /// empty, the member first asks the others in the background. Until then, calls wait.
+    /// Opens the data directory and starts the listener and the member, without waiting for a leader or peers. If the directory is empty,
+    /// the member first contacts its peers in the background, and calls wait until it has started.
     /// </summary>
-    /// <param name="cancellationToken">Not used: the start does not wait for the network.</param>
+    /// <param name="cancellationToken">Unused, because startup does not wait for the network.</param>
     /// <returns>A completed task.</returns>
-    /// <exception cref="IOException">The directory is in use, or belongs to another member. Or it is damaged, and the options name no other
-    /// member. Or the port is in use. The message says what to do.</exception>
+    /// <exception cref="IOException">
+    /// The port or directory is in use, the directory belongs to another member, or it is corrupt and no other members are configured.
+    /// </exception>
     /// <exception cref="InvalidOperationException">The member was already started.</exception>
     public virtual Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -128,11 +128,10 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the member. If it is the leader, it first transfers its leadership. That takes at most one election timeout, usually a few
-    /// milliseconds.
+    /// Stops the member. A leader first transfers leadership, which usually takes a few milliseconds and at most one election timeout.
     /// </summary>
-    /// <param name="cancellationToken">Ends the wait for the next leader. The member still stops.</param>
-    /// <returns>A task that ends when the directory is closed.</returns>
+    /// <param name="cancellationToken">Cancels the wait for a new leader. The member still stops.</param>
+    /// <returns>A task that completes when the data directory has been closed.</returns>
     public virtual async Task StopAsync(CancellationToken cancellationToken = default)
     {
         if (Volatile.Read(ref _stopped) == 0 && IsLeader)
@@ -143,8 +142,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         await DisposeAsync();
     }
 
-    /// <summary>Stops the member without a leadership transfer. The other members then elect a new leader.</summary>
-    /// <returns>A task that ends when the directory is closed.</returns>
+    /// <summary>Stops the member without transferring leadership. If it was the leader, the others elect a new one.</summary>
+    /// <returns>A task that completes when the data directory has been closed.</returns>
     public virtual async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
@@ -171,7 +170,10 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         _stop.Dispose();
     }
 
-    /// <summary>Unhealthy if this member cannot work again by itself. Degraded while the group has no leader, or a member is missing.</summary>
+    /// <summary>
+    /// Reports Unhealthy if this member cannot recover on its own, and Degraded for temporary problems such as no leader or an unreachable
+    /// peer.
+    /// </summary>
     internal HealthCheckResult CheckHealth()
     {
         if (Failure is { } failure)
@@ -316,7 +318,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             group._failure = reason;
             group.Signals.WakeWaiters();
 
-            // The message of a contradiction between two logs is complete. Other errors can come from the state machine of the program.
+            // A log inconsistency needs no stack trace. Other errors do, because they may come from the application's state machine.
             GroupLog.MemberFailed(
                 group._logger,
                 group.Id,

@@ -4,9 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Swarm.Raft.Hosting;
 
-/// <summary>
-/// Adds the state machine to a group. <see cref="RaftServiceCollectionExtensions.AddRaftGroup"/> creates this object.
-/// </summary>
+/// <summary>Configures a Raft group's state machine. Returned by <see cref="RaftServiceCollectionExtensions.AddRaftGroup"/>.</summary>
 public sealed class RaftGroupBuilder
 {
     internal RaftGroupBuilder(IServiceCollection services, string name)
@@ -15,19 +13,16 @@ public sealed class RaftGroupBuilder
         Name = name;
     }
 
-    /// <summary>Gets the services of the application.</summary>
+    /// <summary>Gets the service collection.</summary>
     public IServiceCollection Services { get; }
 
     /// <summary>Gets the name of the group.</summary>
     public string Name { get; }
 
-    /// <summary>
-    /// Sets the type of the state machine. The host creates one instance for this group, with services for its constructor. It is also a
-    /// keyed service with the name of the group.
-    /// </summary>
+    /// <summary>Registers the group's state machine as a singleton, keyed by the group name. Constructor injection is supported.</summary>
     /// <typeparam name="T">A class that derives from <see cref="RaftStateMachine"/>, or implements <see cref="IRaftStateMachine"/> and
     /// returns only byte arrays or null from its <c>Apply</c>.</typeparam>
-    /// <returns>This object.</returns>
+    /// <returns>The same builder, for chaining.</returns>
     /// <exception cref="InvalidOperationException">The group already has a state machine.</exception>
     public RaftGroupBuilder AddStateMachine<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>()
         where T : class, IRaftStateMachine

@@ -9,15 +9,13 @@ namespace Swarm.Raft.Hosting;
 public sealed class RaftGroupOptions
 {
     /// <summary>
-    /// Gets or sets the id of this member: 1 by default, never 0. Each member needs its own id, and the id of a removed member must not be
-    /// used again.
+    /// Gets or sets this member's id, which must be nonzero and unique. Never reuse a removed member's id. The default is 1.
     /// </summary>
     public ulong Id { get; set; } = 1;
 
     /// <summary>
-    /// Gets or sets the directory for the log and the snapshots of this member. Required. It is created if it does not exist, and must
-    /// contain no other files. If its content is lost, start the program again with the same options: it returns as a new member and
-    /// receives the state from the others.
+    /// Gets or sets the directory for this member's log and snapshots. Required. It is created if needed, and must contain no other files.
+    /// If its contents are lost, restart with the same options: the member rejoins with a new id and catches up from the others.
     /// </summary>
     public string Directory
     {
@@ -34,16 +32,16 @@ public sealed class RaftGroupOptions
     public Dictionary<ulong, string> Members { get; set; } = [];
 
     /// <summary>
-    /// Gets or sets whether this member joins an existing group. False by default. If true, it starts without state and waits until
-    /// <see cref="RaftGroup.AddMemberAsync"/> is called on another member. <see cref="Members"/> must contain the address of this member.
-    /// Only the first start uses this option.
+    /// Gets or sets whether this member joins an existing group on its first start. If true, it starts empty and waits until
+    /// <see cref="RaftGroup.AddMemberAsync"/> is called on another member, and <see cref="Members"/> must include its address. The default
+    /// is false.
     /// </summary>
     public bool Join { get; set; }
 
     /// <summary>
-    /// Gets or sets the history that this member ends, to continue alone with its state. Null by default. Use it only after a majority of
-    /// the directories was lost: the error then contains the value. Entries that only lost members had are lost. The next start begins a new
-    /// history, so the option has no effect afterwards.
+    /// Gets or sets a history id that forces this member to form a single-member group from its local state. Use it only after losing a
+    /// majority of the data directories; the resulting error gives the value. Entries stored only on the lost members are discarded. The
+    /// new group gets a new history id, so the setting takes effect only once. The default is null.
     /// </summary>
     public string? ForceNewGroup { get; set; }
 
@@ -54,7 +52,7 @@ public sealed class RaftGroupOptions
     /// </summary>
     public string? Listen { get; set; }
 
-    /// <summary>Gets the certificates for mutual TLS (mTLS) between the members. By default, there are none, and no TLS.</summary>
+    /// <summary>Gets the certificates for mutual TLS (mTLS) between members. TLS is disabled by default.</summary>
     public RaftTlsOptions Tls { get; } = new();
 
     /// <summary>
@@ -64,13 +62,13 @@ public sealed class RaftGroupOptions
     public TimeSpan RequestTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets the options of the node: for example the tick interval, and when a snapshot is due. The group sets the name, and the id and the
-    /// seed of <see cref="RaftNodeOptions.Core"/>.
+    /// Gets the node options, such as the tick interval and snapshot thresholds. The group name, and the id and seed in
+    /// <see cref="RaftNodeOptions.Core"/>, are set automatically.
     /// </summary>
     public RaftNodeOptions Node { get; } = new();
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">One or more options are not valid. The message contains their names.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">One or more options are invalid.</exception>
     internal void Validate()
     {
         if (FindErrors() is { Count: > 0 } errors)
@@ -79,7 +77,7 @@ public sealed class RaftGroupOptions
         }
     }
 
-    /// <summary>Returns one sentence for each error.</summary>
+    /// <summary>Returns a message for each validation error.</summary>
     internal List<string> FindErrors()
     {
         var errors = new List<string>();
@@ -155,7 +153,7 @@ public sealed class RaftGroupOptions
     }
 }
 
-/// <summary>Reports wrong options when the host starts.</summary>
+/// <summary>Validates the options at host startup.</summary>
 internal sealed class RaftGroupOptionsValidator : IValidateOptions<RaftGroupOptions>
 {
     public ValidateOptionsResult Validate(string? name, RaftGroupOptions options) =>

@@ -14,18 +14,17 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class RaftServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds this program as a member of a Raft group. The member starts and stops with the host. Call
-    /// <see cref="RaftGroupBuilder.AddStateMachine"/> on the result. <see cref="RaftGroup"/> is then a keyed service with the name of the
-    /// group. If there is only one group, it is also a normal service. If the program has health checks, they include <c>raft-NAME</c>.
+    /// Adds a Raft group member that starts and stops with the host. Call <see cref="RaftGroupBuilder.AddStateMachine"/> on the result.
+    /// <see cref="RaftGroup"/> is registered as a service keyed by the group name, and can be resolved without a key if there is only one
+    /// group. Applications that use health checks also get a <c>raft-NAME</c> check.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="name">The name of the group: 1 to 256 characters, the same on all members.</param>
+    /// <param name="services">The service collection.</param>
+    /// <param name="name">The group name, 1 to 256 characters long. It must be the same on all members.</param>
     /// <param name="configure">
-    /// Sets the options. At least <see cref="RaftGroupOptions.Directory"/> is then required. Default: a group with only this member. Its log
-    /// is in the directory <c>PROGRAM/raft-NAME</c> of the folder for local application data.
-    /// Each checkout has its own directory.
+    /// Configures the options, of which <see cref="RaftGroupOptions.Directory"/> is required. If omitted, a single-member group stores its
+    /// log in <c>PROGRAM/raft-NAME</c> under the local application data folder, with a separate directory for each source checkout.
     /// </param>
-    /// <returns>The builder, to add the state machine.</returns>
+    /// <returns>A builder for adding the state machine.</returns>
     /// <exception cref="ArgumentException">The name is not valid, or there is already a group with this name.</exception>
     public static RaftGroupBuilder AddRaftGroup(this IServiceCollection services, string name, Action<RaftGroupOptions>? configure = null)
     {

@@ -13,36 +13,35 @@ public sealed class RaftTlsOptions
     private X509Certificate2? _loadedAuthority;
 
     /// <summary>
-    /// Gets or sets the certificate of this member, with its private key. Null by default: no TLS. Then everyone who can connect to the
-    /// port can read and change the replicated state.
+    /// Gets or sets this member's certificate, including its private key. The default is null. Without a certificate, TLS is disabled and
+    /// anyone who can reach the port can read and modify the replicated state.
     /// </summary>
     public X509Certificate2? Certificate { get; set; }
 
     /// <summary>
-    /// Gets or sets the certificate of the authority that issued the certificates of all members. Required with <see cref="Certificate"/>.
-    /// Every program with a certificate of this authority can connect as any member. So use a separate authority for each group.
+    /// Gets or sets the certificate of the CA that issued the member certificates. Required with <see cref="Certificate"/>. Anyone with a
+    /// certificate from this CA can connect as any member, so use a dedicated CA for each group.
     /// </summary>
     public X509Certificate2? Authority { get; set; }
 
     /// <summary>
-    /// Gets or sets the path of a PEM or PFX file with the certificate of this member. Null by default. Use it instead of
-    /// <see cref="Certificate"/> in a configuration.
+    /// Gets or sets the path to this member's PEM or PFX certificate, as an alternative to <see cref="Certificate"/> for use in
+    /// configuration. The default is null.
     /// </summary>
     public string? CertificatePath { get; set; }
 
     /// <summary>
-    /// Gets or sets the path of the private key for a PEM certificate. Null by default: the key is in <see cref="CertificatePath"/>.
+    /// Gets or sets the path to the private key for a PEM certificate. If null (the default), the key is read from
+    /// <see cref="CertificatePath"/>.
     /// </summary>
     public string? CertificateKeyPath { get; set; }
 
-    /// <summary>
-    /// Gets or sets the password of the PFX file or of the PEM key. Null by default: the key is not encrypted.
-    /// </summary>
+    /// <summary>Gets or sets the password for the PFX file or PEM key, or null (the default) if the key is not encrypted.</summary>
     public string? CertificatePassword { get; set; }
 
     /// <summary>
-    /// Gets or sets the path of a PEM or DER file with the certificate of the authority. Null by default. Use it instead of
-    /// <see cref="Authority"/> in a configuration.
+    /// Gets or sets the path to the PEM or DER CA certificate, as an alternative to <see cref="Authority"/> for use in configuration. The
+    /// default is null.
     /// </summary>
     public string? AuthorityPath { get; set; }
 
@@ -55,7 +54,7 @@ public sealed class RaftTlsOptions
         _loadedCertificate = null;
         _loadedAuthority = null;
 
-        // An empty environment variable is an error, because it must not switch TLS off.
+        // Treat an empty path as an error, so that a blank environment variable cannot silently disable TLS.
         if (CertificatePath is { } certificate)
         {
             RaftGroupOptions.Check(

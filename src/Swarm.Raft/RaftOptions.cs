@@ -1,42 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Options for the Raft algorithm of one member. They are read once, when the <see cref="RawNode"/> is created.</summary>
+/// <summary>Raft algorithm options for a member. They are read once, when the <see cref="RawNode"/> is created.</summary>
 public sealed class RaftOptions
 {
-    /// <summary>Gets or sets the id of this member. It is not 0, and no current or removed member of the group has ever used it.</summary>
+    /// <summary>Gets or sets this member's id. It must be nonzero and unique among the group's current and former members.</summary>
     public ulong Id { get; set; }
 
     /// <summary>
-    /// Gets or sets the minimum election timeout, in ticks. A follower starts an election if it gets no message from a leader for a random
-    /// time between this value and twice this value (paper §5.2). 10 by default; more than <see cref="HeartbeatTicks"/>, up to 10,000.
+    /// Gets or sets the minimum election timeout, in ticks. A follower starts an election after a random one to two times this value
+    /// without hearing from a leader (paper §5.2). Must be greater than <see cref="HeartbeatTicks"/> and at most 10,000. The default is 10.
     /// </summary>
     public int ElectionTicks { get; set; } = 10;
 
-    /// <summary>Gets or sets the number of ticks between the heartbeats of a leader: 1 by default.</summary>
+    /// <summary>Gets or sets the heartbeat interval, in ticks. The default is 1.</summary>
     public int HeartbeatTicks { get; set; } = 1;
 
     /// <summary>
-    /// Gets or sets the minimum election timeout as a number of heartbeat intervals. The follower measures the interval of its leader. It
-    /// always waits for at least this many intervals, and at least <see cref="ElectionTicks"/>. So a healthy leader with slower ticks stays
-    /// the leader. Longer intervals count as <see cref="ElectionTicks"/>. 5 by default; 0 disables this rule; up to 100.
+    /// Gets or sets the minimum number of observed heartbeat intervals that a follower waits before starting an election, so that a healthy
+    /// leader with slower ticks is not deposed. Observed intervals are capped at <see cref="ElectionTicks"/>, and the timeout never drops
+    /// below <see cref="ElectionTicks"/>. The range is 0 (disabled) to 100. The default is 5.
     /// </summary>
     public int MinHeartbeatIntervals { get; set; } = 5;
 
     /// <summary>
-    /// Gets or sets whether a leader steps down if no quorum responds for <see cref="ElectionTicks"/>. With this option,
-    /// voters that receive messages from a leader also reject votes for others (thesis §6.2). True by default.
+    /// Gets or sets whether a leader steps down after <see cref="ElectionTicks"/> without hearing from a quorum. When enabled, voters in
+    /// contact with a leader also ignore vote requests (thesis §6.2). The default is true.
     /// </summary>
     public bool CheckQuorum { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets whether a member asks if it could win, before it increases its term (thesis §9.6). True by default.
+    /// Gets or sets whether a member checks that it could win an election before incrementing its term (thesis §9.6). The default is true.
     /// </summary>
     public bool PreVote { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets the number of pre-vote rounds after which one normal election follows. Only consecutive rounds count in which a healthy
-    /// member did not respond (<see cref="RawNode.ReportHealthy"/>). Very old members drop pre-votes. 3 by default; 0: never.
+    /// Gets or sets how many consecutive pre-vote rounds a healthy member (<see cref="RawNode.ReportHealthy"/>) can leave unanswered before
+    /// a regular election is held. This accommodates very old versions that drop pre-votes. The default is 3; 0 disables the fallback.
     /// </summary>
     public int MaxPreVoteRounds { get; set; } = 3;
 
@@ -51,52 +51,50 @@ public sealed class RaftOptions
     /// </remarks>
     public bool FastElections { get; set; }
 
-    /// <summary>Gets or sets the way in which reads are confirmed: <see cref="ReadMode.Quorum"/> by default.</summary>
+    /// <summary>Gets or sets how reads are confirmed. The default is <see cref="ReadMode.Quorum"/>.</summary>
     public ReadMode ReadMode { get; set; }
 
     /// <summary>
-    /// Gets or sets the maximum size of the entries in one MsgApp, in bytes: 1 MiB by default. A message can always contain one entry. With
-    /// 0, each message contains one entry.
+    /// Gets or sets the maximum total size of the entries in a MsgApp, in bytes. One entry is always allowed, so 0 disables batching. The
+    /// default is 1 MiB.
     /// </summary>
     public long MaxMessageBytes { get; set; } = 1024 * 1024;
 
     /// <summary>
-    /// Gets or sets the maximum size of the committed entries that the program gets at a time, in bytes: 4 MiB by default. It always gets
-    /// at least one entry.
+    /// Gets or sets the maximum size of a batch of committed entries to apply, in bytes. One entry is always allowed. The default is 4 MiB.
     /// </summary>
     public long MaxApplyBytes { get; set; } = 4 * 1024 * 1024;
 
-    /// <summary>Gets or sets the maximum number of MsgApp messages in flight to one member: 256 by default, at least 1.</summary>
+    /// <summary>Gets or sets the maximum number of in-flight MsgApp messages per member. Must be at least 1. The default is 256.</summary>
     public int MaxInflightMessages { get; set; } = 256;
 
     /// <summary>
-    /// Gets or sets the maximum size of the entries in flight to one member, in bytes: 64 MiB by default. One message is always allowed.
+    /// Gets or sets the maximum size of in-flight entries per member, in bytes. One message is always allowed. The default is 64 MiB.
     /// </summary>
     public long MaxInflightBytes { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Gets or sets the maximum size of the proposals that are not committed yet, in bytes: 256 MiB by default. One proposal is always
-    /// allowed.
+    /// Gets or sets the maximum total size of uncommitted proposals, in bytes. One proposal is always allowed. The default is 256 MiB.
     /// </summary>
     public long MaxUncommittedBytes { get; set; } = 256 * 1024 * 1024;
 
-    /// <summary>Gets or sets the maximum number of waiting reads: 100,000 by default. Further reads are rejected.</summary>
+    /// <summary>Gets or sets the maximum number of pending reads, beyond which reads are rejected. The default is 100,000.</summary>
     public int MaxPendingReads { get; set; } = 100_000;
 
     /// <summary>
-    /// Gets or sets whether a follower forwards proposals to its leader. True by default. Use false if the leader must
-    /// prepare each entry before it is proposed.
+    /// Gets or sets whether followers forward proposals to the leader. Disable this if the leader must prepare each entry. The default is
+    /// true.
     /// </summary>
     public bool ForwardProposals { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets the seed for the random election timeouts. Each member needs a different seed. The same seed and the same inputs give
-    /// the same outputs. A <see cref="RawNode"/> that starts during a <see cref="HardState.Repair"/> needs a new seed for each start.
+    /// Gets or sets the seed for randomized election timeouts, which makes runs reproducible. Use a different seed for each member. While a
+    /// <see cref="RawNode"/> is in <see cref="HardState.Repair"/>, use a new seed on every restart.
     /// </summary>
     public ulong Seed { get; set; }
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {
         Check(Id != 0, nameof(Id), "must not be 0");

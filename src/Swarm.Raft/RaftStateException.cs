@@ -2,19 +2,19 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// A member received information that contradicts its committed state. Its disk lost or changed entries, or two members use the same id.
-/// Stop the member. Then repair its state directory, or remove the member and add a new one.
+/// The exception thrown when a message conflicts with a member's committed state, because its disk lost or altered entries or two members
+/// share an id. Stop the member, then either repair its state directory or replace it with a new member.
 /// </summary>
 public sealed class RaftStateException : Exception
 {
-    /// <summary>Creates the exception.</summary>
-    /// <param name="message">The contradiction.</param>
+    /// <summary>Initializes the exception with a message.</summary>
+    /// <param name="message">A description of the conflict.</param>
     public RaftStateException(string message)
         : base(message) { }
 
     /// <summary>
-    /// Gets whether this member lacks entries that it has confirmed. Then it can start again with <see cref="HardState.Repair"/>. False if its
-    /// committed entries differ from those of the leader.
+    /// Gets whether this member has lost entries that it acknowledged, as opposed to holding committed entries that conflict with the
+    /// leader's. If so, it can restart with <see cref="HardState.Repair"/>.
     /// </summary>
     public bool HasLostEntries { get; internal init; }
 }

@@ -8,8 +8,8 @@ using Swarm.Rpc.Tls;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Creates connections with TLS 1.2 or later and HTTP/2. <see cref="RpcErrors.ToSwarmException"/> converts errors of calls into one clear
-/// line. Thread-safe.
+/// Creates HTTP/2 connections over TLS 1.2 or later. Use <see cref="RpcErrors.ToSwarmException"/> to turn call failures into readable
+/// one-line errors. Thread-safe.
 /// </summary>
 public sealed class GrpcConnector : IRpcConnector
 {
@@ -17,8 +17,8 @@ public sealed class GrpcConnector : IRpcConnector
     private readonly RpcClientOptions _options;
 
     /// <summary>Creates a connector.</summary>
-    /// <param name="trust">The servers to trust, and the credentials of this node.</param>
-    /// <param name="options">The options for connections. Default: all default values.</param>
+    /// <param name="trust">The trusted servers and this node's credentials.</param>
+    /// <param name="options">The connection options, or null to use the defaults.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
     public GrpcConnector(RpcTrust trust, RpcClientOptions? options = null)
     {
@@ -34,9 +34,8 @@ public sealed class GrpcConnector : IRpcConnector
         EndPoint endPoint = RpcAddress.Parse(address);
         var handler = new RenewingHandler(() => new TlsDialer(endPoint, address, serverName, _trust, _options), _trust, _options.Time);
 
-        // The host of the URI becomes :authority, so it is the expected server name and not the address. The scheme is http although the
-        // stream already uses TLS. With https, the handler would check the protocol that TLS negotiated, and some servers do not negotiate
-        // one.
+        // The URI host becomes :authority, so use the server name rather than the address. The stream is already encrypted, and the scheme
+        // is http because https would make the handler require ALPN, which some servers skip.
         var channel = GrpcChannel.ForAddress(
             $"http://{serverName}",
             new GrpcChannelOptions

@@ -4,7 +4,7 @@ using Grpc.Core;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// A logical connection to one node. It opens and replaces network connections as necessary. Disposing it ends its open calls. Thread-safe.
+/// A logical connection to a node that opens and replaces network connections as needed. Disposing it aborts in-flight calls. Thread-safe.
 /// </summary>
 public interface IRpcConnection : IAsyncDisposable
 {
@@ -12,9 +12,9 @@ public interface IRpcConnection : IAsyncDisposable
     CallInvoker Invoker { get; }
 
     /// <summary>
-    /// Gets a number that increases by 1 when new calls start to use a new network connection. This happens if this node gets new
-    /// credentials, or if the server's certificate has expired. Open calls stay on the old connection. So if you keep a stream open for a
-    /// long time, end it and open a new stream when this number changes. Always 0 for connections without certificates.
+    /// Gets a counter that increments when new calls switch to a new network connection because this node's credentials changed or the
+    /// server's certificate expired. In-flight calls stay on the old connection, so reopen long-lived streams when this value changes.
+    /// Always 0 for connections without certificates.
     /// </summary>
     int Generation => 0;
 }

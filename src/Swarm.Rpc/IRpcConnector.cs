@@ -7,12 +7,12 @@ namespace Swarm.Rpc;
 public interface IRpcConnector
 {
     /// <summary>
-    /// Creates a connection. The network connection opens at the first call, and opens again after each interruption. So a connection never
-    /// fails permanently. Each new call uses the newest certificate of this node. For streams, see <see cref="IRpcConnection.Generation"/>.
+    /// Creates a connection that connects on first use and reconnects after interruptions, so it never fails permanently. Each new call
+    /// uses this node's latest certificate. For long-lived streams, see <see cref="IRpcConnection.Generation"/>.
     /// </summary>
     /// <param name="address">HOST:PORT or unix:///PATH.</param>
-    /// <param name="serverName">The name that the server's certificate must have. See <see cref="Swarm.Rpc.SwarmRoleNames"/>.</param>
+    /// <param name="serverName">The name expected in the server's certificate. See <see cref="Swarm.Rpc.SwarmRoleNames"/>.</param>
     /// <returns>The connection. Dispose it when you no longer need it.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the address has neither of these forms.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the address is malformed.</exception>
     IRpcConnection Connect(string address, string serverName);
 }

@@ -3,10 +3,10 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>Creates connectors: over TLS (<see cref="GrpcTransport"/>) or in memory (<see cref="InMemoryHost"/>). Thread-safe.</summary>
+/// <summary>Creates TLS (<see cref="GrpcTransport"/>) or in-memory (<see cref="InMemoryHost"/>) connectors. Thread-safe.</summary>
 public interface IRpcTransport
 {
     /// <summary>Creates a connector.</summary>
-    /// <param name="trust">The servers to trust, and the credentials of this node.</param>
+    /// <param name="trust">The trusted servers and this node's credentials.</param>
     IRpcConnector CreateConnector(RpcTrust trust);
 }

@@ -6,7 +6,7 @@ using Swarm.Rpc.InMemory;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>One host on an <see cref="InMemoryNetwork"/>. Thread-safe.</summary>
+/// <summary>A host on an <see cref="InMemoryNetwork"/>. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InMemoryHost : IRpcTransport
 {
@@ -22,19 +22,19 @@ public sealed class InMemoryHost : IRpcTransport
         Name = name;
     }
 
-    /// <summary>Gets the name of the host. The <see cref="ILinkPolicy"/> receives the same name.</summary>
+    /// <summary>Gets the host name, as passed to the <see cref="ILinkPolicy"/>.</summary>
     internal string Name { get; }
 
     /// <summary>Creates a connector for calls from this host.</summary>
     public IRpcConnector CreateConnector(RpcTrust trust) => new InMemoryConnector(_network, new LinkEnd(Name, _mailbox), trust);
 
-    /// <summary>Starts to serve services at an address.</summary>
-    /// <param name="address">HOST:PORT as clients use it, or unix:///PATH for a local address.</param>
-    /// <param name="services">The services. Errors and permissions are handled as in servers with TLS.</param>
-    /// <param name="credentials">The credentials of the node.</param>
+    /// <summary>Starts listening for calls at an address.</summary>
+    /// <param name="address">The HOST:PORT that clients connect to, or unix:///PATH for a local address.</param>
+    /// <param name="services">The services to host. Error mapping and authorization work as they do on a TLS server.</param>
+    /// <param name="credentials">The node's credentials.</param>
     /// <param name="mailbox">The mailbox in which the services run.</param>
-    /// <param name="options">The options of the listener. Default: all default values.</param>
-    /// <returns>The listener. Dispose it to stop serving. Open calls then fail with Unavailable.</returns>
+    /// <param name="options">The listener options, or null to use the defaults.</param>
+    /// <returns>The listener. Disposing it stops listening and fails in-flight calls with Unavailable.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the address is in use.</exception>
     public IAsyncDisposable Listen(
         string address,

@@ -11,18 +11,18 @@ using Swarm.Rpc.Tls;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Creates connections whose vital calls use a link, so that they need no thread pool. All other calls use gRPC, and so do all calls to a server
-/// without links. Thread-safe.
+/// Creates connections that send time-critical calls over a link, a transport that bypasses the thread pool. Other calls use gRPC, as do
+/// all calls to servers without link support. Thread-safe.
 /// </summary>
-/// <param name="trust">The servers to trust, and the credentials of this node.</param>
-/// <param name="options">The options for connections.</param>
-/// <param name="mailboxes">Creates the mailboxes of the links.</param>
+/// <param name="trust">The trusted servers and this node's credentials.</param>
+/// <param name="options">The connection options.</param>
+/// <param name="mailboxes">The mailbox factory for links.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMailboxFactory mailboxes) : IRpcConnector
 {
     private readonly GrpcConnector _http2 = new(trust, options);
 
-    /// <summary>Gets the full names of the feature methods that also use a link. Default: none.</summary>
+    /// <summary>Gets the full names of the feature methods that also use a link. The default is an empty list.</summary>
     public IReadOnlyList<string> VitalFeatureMethods { get; init; } = [];
 
     /// <inheritdoc/>
@@ -127,7 +127,7 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
                 ObjectDisposedException.ThrowIf(_isDisposed, typeof(IRpcConnection));
                 RetireOutdatedLink();
 
-                // A stream can stay open for days, and the server can have been upgraded. So each stream tries a link.
+                // Streams can stay open for days, so they try a link even after a rejection, in case the server has been upgraded.
                 if (
                     type == MethodType.Unary
                     && _current is { Link.IsRejected: true }
@@ -157,7 +157,7 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
             }
         }
 
-        // Call this with the lock. New calls use the newest certificates, and open calls stay on the old link.
+        // The caller must hold the lock. New calls use the latest certificates while in-flight calls stay on the old link.
         private void RetireOutdatedLink()
         {
             if (
@@ -170,7 +170,7 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
             }
         }
 
-        // Call this with the lock.
+        // The caller must hold the lock.
         private void Retire()
         {
             _retired.RemoveAll(static old => old.Link is { IsClosed: true, HasCalls: false });

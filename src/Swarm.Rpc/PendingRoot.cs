@@ -4,8 +4,8 @@ using Google.Protobuf;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The root certificate of a node that joins. The node reads it over a connection to a server that it cannot verify yet. Then it verifies
-/// this server, so that it can send its token over the same connection. Thread-safe.
+/// Defers server verification until a joining node has the root certificate. The node downloads the root over an unverified connection,
+/// then verifies the server against it so that the join token can be sent on the same connection. Thread-safe.
 /// </summary>
 internal sealed class PendingRoot
 {
@@ -14,12 +14,12 @@ internal sealed class PendingRoot
     private int _servers;
     private volatile ByteString? _pem;
 
-    /// <summary>Gets the root. Null until <see cref="TryTrust"/> has succeeded.</summary>
+    /// <summary>Gets the root certificate, or null until <see cref="TryTrust"/> succeeds.</summary>
     public ByteString? Pem => _pem;
 
-    /// <summary>Accepts the server of a new connection for now.</summary>
-    /// <param name="verifyServer">Checks the certificate of this server with a root.</param>
-    /// <returns>False if the root is known. The caller must then verify the server now.</returns>
+    /// <summary>Provisionally accepts a new connection's server.</summary>
+    /// <param name="verifyServer">Verifies the server's certificate against a given root.</param>
+    /// <returns>False if the root is already known, in which case the caller must verify the server immediately.</returns>
     public bool TryPostpone(Func<ByteString, bool> verifyServer)
     {
         lock (_gate)
@@ -35,13 +35,13 @@ internal sealed class PendingRoot
         }
     }
 
-    /// <summary>Verifies the server of the open connection, and lets later connections use this root.</summary>
+    /// <summary>Verifies the provisionally accepted server and trusts this root for later connections.</summary>
     /// <returns>False if the connection must not be used for secrets.</returns>
     public bool TryTrust(ByteString pem)
     {
         lock (_gate)
         {
-            // With two connections, nobody knows which of them the next call uses.
+            // With more than one unverified connection, we can't tell which the next call will use.
             if (_pem is null && _servers == 1 && _verifyServer!(pem))
             {
                 _pem = pem;

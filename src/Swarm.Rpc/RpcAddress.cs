@@ -8,26 +8,26 @@ using Swarm.Core;
 
 namespace Swarm.Rpc;
 
-/// <summary>Parses addresses: HOST:PORT and unix:///PATH.</summary>
+/// <summary>Parses HOST:PORT and unix:///PATH addresses.</summary>
 public static class RpcAddress
 {
-    /// <summary>The maximum length of a unix socket path in bytes. This limit comes from the kernel.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the kernel's maximum Unix socket path length, in bytes.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static int MaxSocketPath => OperatingSystem.IsMacOS() ? 103 : 107;
 
     private const string UnixPrefix = "unix://";
 
-    /// <summary>Gets the address of a unix socket.</summary>
-    /// <param name="path">The path of the socket.</param>
-    /// <returns>unix:// and the absolute path.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Converts a Unix socket path to an address.</summary>
+    /// <param name="path">The socket path.</param>
+    /// <returns>The absolute path, prefixed with unix://.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string FromSocketPath(string path) => UnixPrefix + Path.GetFullPath(path);
 
-    /// <summary>Parses the address of a server.</summary>
+    /// <summary>Parses a server address.</summary>
     /// <param name="address">HOST:PORT, [IPv6]:PORT or unix:///PATH.</param>
-    /// <returns>The end point. A host name is not resolved yet.</returns>
+    /// <returns>The endpoint. Host names are not resolved.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address is not valid.</exception>
     public static EndPoint Parse(string address)
     {
@@ -57,7 +57,7 @@ public static class RpcAddress
     /// <summary>Parses an address to listen on.</summary>
     /// <param name="address">IP:PORT or :PORT. Port 0 selects any free port.</param>
     /// <exception cref="SwarmException">InvalidArgument: the address is not valid.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IPEndPoint ParseListen(string address)
     {
@@ -71,8 +71,8 @@ public static class RpcAddress
             );
     }
 
-    /// <summary>Parses the path of a socket.</summary>
-    /// <returns>The end point, with the absolute path.</returns>
+    /// <summary>Parses a Unix socket path.</summary>
+    /// <returns>An endpoint with an absolute path.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the path is empty or too long.</exception>
     public static UnixDomainSocketEndPoint ParseSocket(string path)
     {

@@ -7,18 +7,18 @@ namespace Swarm.Rpc;
 /// <summary>Options for client connections. Do not change them after a connector is created.</summary>
 public sealed class RpcClientOptions
 {
-    // The first message of assignments, and messages of SwarmKit's managers in a session, can be larger than 4 MiB.
-    /// <remarks>Only for other Swarm packages.</remarks>
+    // The initial assignments message and session messages from SwarmKit managers can exceed 4 MiB.
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int MaxReceiveSize = 256 * 1024 * 1024;
 
-    /// <summary>Gets or sets the timeout for connecting, including the TLS handshake. Default: 10 s.</summary>
+    /// <summary>Gets or sets the connection timeout, including the TLS handshake. The default is 10 seconds.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Gets or sets the maximum size of a sent message, in bytes. Default: 4 MiB, which is the limit of managers.</summary>
+    /// <summary>Gets or sets the maximum outgoing message size, in bytes. The default is 4 MiB, the most that managers accept.</summary>
     public int MaxSendSize { get; set; } = SwarmDefaults.MaxMessageSize;
 
-    /// <summary>Gets or sets the clock that is used to validate certificates. Default: the system clock.</summary>
+    /// <summary>Gets or sets the clock used to validate certificates. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>Validates the options.</summary>

@@ -10,30 +10,28 @@ namespace Swarm.Rpc;
 /// <summary>Converts between <see cref="SwarmException"/> and gRPC errors.</summary>
 public static class RpcErrors
 {
-    /// <summary>
-    /// The name of the trailer that contains the exact <see cref="SwarmErrorCode"/>. SwarmKit's nodes ignore this trailer.
-    /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The name of the trailer that carries the exact <see cref="SwarmErrorCode"/>. SwarmKit nodes ignore it.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string CodeTrailer = "swarm-error-code";
 
     /// <summary>
-    /// The name of the trailer that contains <see cref="SwarmException.Reason"/> and <see cref="SwarmException.Arguments"/>: URL-encoded
-    /// texts, separated by commas. SwarmKit's nodes ignore this trailer.
+    /// The name of the trailer that carries <see cref="SwarmException.Reason"/> and <see cref="SwarmException.Arguments"/> as
+    /// comma-separated, URL-encoded strings. SwarmKit nodes ignore it.
     /// </summary>
     internal const string ReasonTrailer = "swarm-error-reason";
 
-    // HTTP clients limit the size of all trailers. An error with a longer value is sent without its reason.
+    // HTTP clients limit the total trailer size, so longer reasons are omitted.
     private const int MaxReasonLength = 4096;
 
-    // A server can reject a call before it reads the request, and then sends only the status. So the message has a tag instead of a trailer.
+    // Embedded in the message rather than a trailer, because a server that rejects a call before reading the request sends only the status.
     private const string RemovedNodeTag = "removed-node";
 
     private static readonly string[] LibraryTexts = ["Error starting gRPC call", "Error reading next message"];
 
-    /// <summary>Gets the gRPC status code of an error code.</summary>
+    /// <summary>Maps an error code to a gRPC status code.</summary>
     /// <returns>The gRPC status code.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static StatusCode ToStatusCode(SwarmErrorCode code) =>
         code switch
@@ -52,7 +50,7 @@ public static class RpcErrors
             _ => StatusCode.Internal,
         };
 
-    /// <summary>Gets the error code of a gRPC status code. A cancelled call becomes <see cref="SwarmErrorCode.Aborted"/>.</summary>
+    /// <summary>Maps a gRPC status code to an error code. Cancellation maps to <see cref="SwarmErrorCode.Aborted"/>.</summary>
     /// <param name="status">The gRPC status code. Must not be <see cref="StatusCode.OK"/>.</param>
     public static SwarmErrorCode ToErrorCode(StatusCode status) =>
         status switch
@@ -71,8 +69,8 @@ public static class RpcErrors
             _ => SwarmErrorCode.Internal,
         };
 
-    /// <summary>Creates the exception with which a server reports an error to the client.</summary>
-    /// <returns>An exception with the status code and the message. Trailers contain the exact error code and the reason.</returns>
+    /// <summary>Creates the exception that a server throws to report an error to the client.</summary>
+    /// <returns>An exception with the status code and message, whose trailers carry the exact error code and reason.</returns>
     public static RpcException ToRpcException(SwarmException error)
     {
         ArgumentNullException.ThrowIfNull(error);
@@ -90,11 +88,10 @@ public static class RpcErrors
     }
 
     /// <summary>
-    /// Converts the error of a failed call into a <see cref="SwarmException"/> with a message of one line. The message is the server's
-    /// error message. If the server did not respond, the message says why: for example, the server is unreachable or not trusted, or it
-    /// rejected this node's certificate.
+    /// Converts a call failure to a <see cref="SwarmException"/> with a one-line message. The message is the server's error or, if there
+    /// was no response, an explanation such as an unreachable or untrusted server or a rejected certificate.
     /// </summary>
-    /// <param name="error">The error of the call.</param>
+    /// <param name="error">The exception thrown by the call.</param>
     /// <returns>The converted error.</returns>
     public static SwarmException ToSwarmException(RpcException error)
     {
@@ -135,11 +132,9 @@ public static class RpcErrors
         };
     }
 
-    /// <summary>
-    /// Checks whether a failed call was certainly not sent, because there was no connection. You can safely repeat such a call.
-    /// </summary>
-    /// <param name="error">The error of the call.</param>
-    /// <returns>True if the call was certainly not sent. False if this is unknown.</returns>
+    /// <summary>Checks whether a call failed before it was sent because there was no connection. Such calls are safe to retry.</summary>
+    /// <param name="error">The exception thrown by the call.</param>
+    /// <returns>True if the call was definitely not sent; false if it may have been.</returns>
     public static bool WasNotSent(RpcException error)
     {
         ArgumentNullException.ThrowIfNull(error);
@@ -154,8 +149,8 @@ public static class RpcErrors
         return false;
     }
 
-    /// <summary>Checks whether a call failed because of the connection, and not because of a response from the server.</summary>
-    /// <param name="error">The error of the call.</param>
+    /// <summary>Checks whether a call failed with a connection error rather than an error response.</summary>
+    /// <param name="error">The exception thrown by the call.</param>
     /// <returns>True if no server responded to the call.</returns>
     public static bool IsTransportError(RpcException error)
     {
@@ -165,13 +160,13 @@ public static class RpcErrors
     }
 
     /// <summary>
-    /// Checks whether a manager rejected a call because the calling node was removed from the cluster. This is the information of only that
-    /// one manager.
+    /// Checks whether a manager rejected a call because the calling node was removed from the cluster. The result reflects only that
+    /// manager's view.
     /// </summary>
     /// <param name="text">The error message.</param>
-    /// <param name="nodeId">The node that the message must name. Needed if another manager can have forwarded the call.</param>
+    /// <param name="nodeId">The node that the message must refer to. Required if another manager may have forwarded the call.</param>
     /// <returns>True if the node was removed.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsNodeRemovedError(SwarmErrorCode code, string text, string? nodeId = null)
     {
@@ -192,8 +187,8 @@ public static class RpcErrors
 
     private static string Encode(object? value) => Uri.EscapeDataString(Convert.ToString(value, CultureInfo.InvariantCulture) ?? "");
 
-    // The server closed the connection with GOAWAY and NO_ERROR (RFC 9113 §7) while the call was open or being sent. The gRPC library
-    // sometimes reports this as an internal error.
+    // The server sent GOAWAY with NO_ERROR (RFC 9113 §7) while the call was starting or in flight. The gRPC library sometimes reports this
+    // as an internal error.
     private static bool IsGracefulClose(Status status) =>
         GetRootCause(status.DebugException) is HttpProtocolException { ErrorCode: 0 } or ObjectDisposedException;
 
@@ -207,7 +202,7 @@ public static class RpcErrors
         return cause;
     }
 
-    // For a failed connection, the gRPC library reports the complete chain of causes. Only the last cause is useful to people.
+    // For connection failures, the gRPC library reports the whole exception chain, but only the root cause is useful.
     private static string GetMessage(Status status)
     {
         if (
@@ -226,8 +221,7 @@ public static class RpcErrors
 }
 
 /// <summary>
-/// Marks an error as "there was no connection", so the call was not sent. This exception is the inner exception of the error that contains
-/// the reason.
+/// A marker inner exception indicating that a call was not sent because there was no connection. The outer exception gives the reason.
 /// </summary>
 #pragma warning disable CA1032, CA1064 // This exception is never thrown. It is only an inner exception.
 internal sealed class NotConnectedException(Exception? cause) : Exception(cause?.Message, cause)

@@ -4,7 +4,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>Defines which servers a client trusts, and the credentials of the client. Immutable.</summary>
+/// <summary>An immutable trust policy that specifies which servers a client accepts and which credentials it presents.</summary>
 public sealed class RpcTrust
 {
     private readonly ClientCredentials? _client;
@@ -17,51 +17,49 @@ public sealed class RpcTrust
     }
 
     /// <summary>
-    /// Gets a trust that accepts any server and sends no certificate. Use it for control sockets, which file permissions protect. Also use
-    /// it to fetch a root certificate that you verify afterwards.
+    /// Gets a policy that accepts any server and presents no certificate. Use it for control sockets, which are protected by file
+    /// permissions, or to fetch a root certificate that you verify afterward.
     /// </summary>
     public static RpcTrust Unverified { get; } = new(null, null);
 
-    /// <summary>Gets the credentials of this node. Null if this side is not a node or has no certificate.</summary>
+    /// <summary>Gets the node's credentials, or null if the caller is not a node or has no certificate.</summary>
     public NodeCredentialsSource? Credentials { get; }
 
-    /// <summary>Gets the root certificates that are trusted now. Null if any server is accepted.</summary>
+    /// <summary>Gets the currently trusted root certificates, or null if any server is accepted.</summary>
     public ByteString? RootPem => FixedRootPem ?? Pending?.Pem ?? Current?.RootPem;
 
     /// <summary>Gets whether the server's certificate is validated.</summary>
     internal bool IsVerified => FixedRootPem is not null || Credentials is not null || _client is not null || Pending is not null;
 
-    /// <summary>Gets the root that a joining node learns after its handshake. Null for all other kinds of trust.</summary>
+    /// <summary>Gets the root that a joining node obtains after the handshake, or null for other policies.</summary>
     internal PendingRoot? Pending { get; private init; }
 
-    /// <summary>Gets the credentials that new connections use now. Null if this side has no certificate.</summary>
+    /// <summary>Gets the credentials for new connections, or null if there is no certificate.</summary>
     internal IPeerCredentials? Current => _client ?? (IPeerCredentials?)Credentials?.Current;
 
-    /// <summary>Gets the term for this side in error messages.</summary>
+    /// <summary>Gets "node" or "client", for use in error messages.</summary>
     internal string Side => _client is null ? "node" : "client";
 
     private ByteString? FixedRootPem { get; }
 
     /// <summary>
-    /// Creates a trust for a joining node. It accepts servers whose certificate belongs to a root, and it sends no certificate.
+    /// Creates a policy for a joining node, which presents no certificate and accepts servers that chain to the given root.
     /// </summary>
     /// <param name="rootPem">The root certificate.</param>
     public static RpcTrust RootOnly(ByteString rootPem) => new(rootPem, null);
 
-    /// <summary>Creates a trust for a joining node that does not have the root yet. It sends no certificate.</summary>
+    /// <summary>Creates a policy for a joining node that has neither a certificate nor the root yet.</summary>
     internal static RpcTrust Later(PendingRoot root) => new(null, null) { Pending = root };
 
-    /// <summary>Creates a trust for a client, which is not a node. It uses mutual TLS.</summary>
-    /// <param name="credentials">The certificate, the key and the root certificate of the client.</param>
+    /// <summary>Creates a mutual TLS policy for a client that is not a node.</summary>
+    /// <param name="credentials">The client's certificate, private key and trusted root.</param>
     public static RpcTrust Client(ClientCredentials credentials)
     {
         ArgumentNullException.ThrowIfNull(credentials);
         return new RpcTrust(null, null, credentials);
     }
 
-    /// <summary>
-    /// Creates a trust for mutual TLS between nodes. Each new connection uses the newest certificate and the newest root.
-    /// </summary>
-    /// <param name="credentials">The source of the newest credentials.</param>
+    /// <summary>Creates a mutual TLS policy for node-to-node calls. Each new connection uses the latest certificate and root.</summary>
+    /// <param name="credentials">The source of the node's current credentials.</param>
     public static RpcTrust Mutual(NodeCredentialsSource credentials) => new(null, credentials);
 }

@@ -8,7 +8,7 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Internal;
 
 /// <summary>
-/// Opens connections to a Docker Engine, for programs that use its API directly. The address and the certificates have the same meaning as
+/// Opens Docker Engine connections for applications that call its API directly. The address and certificates are resolved the same way as
 /// for <see cref="DockerExecutor"/>. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -16,8 +16,8 @@ public sealed class DockerEngineConnector
 {
     private readonly EngineAddress _address;
 
-    /// <summary>Creates a connector. Does not connect to the engine yet.</summary>
-    /// <param name="options">The options. Only the endpoint and the directory of the certificates are used.</param>
+    /// <summary>Creates a connector without connecting to the engine.</summary>
+    /// <param name="options">The options. Only the endpoint and certificate directory are used.</param>
     /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST or the Docker context is invalid.</exception>
     public DockerEngineConnector(DockerExecutorOptions options)
     {
@@ -31,23 +31,23 @@ public sealed class DockerEngineConnector
     /// <summary>Gets the address of the engine.</summary>
     public Uri Endpoint => _address.Endpoint;
 
-    /// <summary>Checks whether an address has a supported form.</summary>
-    /// <returns>True for the forms of <see cref="DockerExecutorOptions.Endpoint"/>.</returns>
+    /// <summary>Checks whether an endpoint format is supported.</summary>
+    /// <returns>True if the endpoint is valid for <see cref="DockerExecutorOptions.Endpoint"/>.</returns>
     public static bool IsSupported(Uri endpoint)
     {
         ArgumentNullException.ThrowIfNull(endpoint);
         return endpoint.IsAbsoluteUri && EngineAddress.IsKnown(endpoint);
     }
 
-    /// <summary>Opens a connection. If the engine uses TLS, the connection is encrypted. Requests on it are plain HTTP/1.1.</summary>
-    /// <param name="cancellationToken">Cancels the attempt. There is no other timeout.</param>
-    /// <returns>The connection: a socket, a named pipe or an <see cref="SslStream"/>. The caller disposes it.</returns>
+    /// <summary>Opens a connection for HTTP/1.1 requests, performing the TLS handshake if the engine uses TLS.</summary>
+    /// <param name="cancellationToken">Cancels the attempt. There is no built-in timeout.</param>
+    /// <returns>A socket stream, named pipe or <see cref="SslStream"/>, which the caller must dispose.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the certificates cannot be used.</exception>
     /// <exception cref="System.Net.Sockets.SocketException">The engine cannot be reached.</exception>
-    /// <exception cref="System.Security.Authentication.AuthenticationException">The certificate of the engine is not valid.</exception>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">The engine's certificate is invalid.</exception>
     public async Task<Stream> ConnectAsync(CancellationToken cancellationToken = default)
     {
-        // The files are read for each connection, because certificates can be renewed.
+        // Reload the files for each connection to pick up renewed certificates.
         SslClientAuthenticationOptions? tls = _address.Certificates is { } directory
             ? EngineTls.Options(directory, _address.IsCertificatesGiven)
             : null;
@@ -73,8 +73,8 @@ public sealed class DockerEngineConnector
     }
 
     /// <summary>Explains why a connection or a request failed, and what to do.</summary>
-    /// <param name="error">The exception of the connection, or of an HTTP request that used it.</param>
-    /// <returns>One sentence or more, in one line.</returns>
+    /// <param name="error">The exception thrown while connecting or sending an HTTP request.</param>
+    /// <returns>A single-line message.</returns>
     public string DescribeError(Exception error)
     {
         ArgumentNullException.ThrowIfNull(error);

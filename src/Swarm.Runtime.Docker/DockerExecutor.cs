@@ -20,14 +20,14 @@ using Version = System.Version;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>Runs tasks as containers of a Docker Engine. Needs API 1.24 (Docker 1.12) or later. Thread-safe.</summary>
+/// <summary>Runs tasks as Docker containers. Requires Engine API 1.24 (Docker 1.12) or later. Thread-safe.</summary>
 /// <remarks>
-/// <para>All state is in the engine. Labels on each container identify its task and node. So a new executor finds the existing containers
-/// and never creates a second one. Containers without the label of this node are never changed.</para>
-/// <para>If the engine is not reachable, tasks do not fail. Calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be repeated.
-/// Waits continue when the engine is reachable again.</para>
+/// <para>All state lives in the engine. Containers are labeled with their task and node, so a new executor adopts them instead of creating
+/// duplicates. Containers that do not belong to this node are never modified.</para>
+/// <para>Tasks do not fail while the engine is unreachable. Calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be retried,
+/// and pending waits resume when the engine recovers.</para>
 /// <para>Disposing the executor does not stop the containers.</para>
-/// <para>Security: every user who can create services controls this node, for example through bind mounts.</para>
+/// <para>Security: anyone who can create services can take control of this node, for example through bind mounts.</para>
 /// </remarks>
 public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 {
@@ -40,18 +40,18 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     private HashSet<string>? _toReconcile;
     private HashSet<string> _known = [];
 
-    // The node gets another id if it leaves its cluster and joins another one. Containers keep the label with their first id.
+    // The node gets a new ID when it moves to another cluster, but existing containers stay labeled with the old one.
     private volatile string[] _nodeIds;
     private volatile string? _networksNodeId;
     private volatile bool _isFull;
     private bool _disposed;
 
-    // The ids for which no old containers are left.
+    // The value of _nodeIds when a scan last found no containers left over from a former ID.
     private string[]? _clearedIds;
 
-    /// <summary>Creates an executor. Does not connect to the engine yet.</summary>
-    /// <param name="time">The clock. Null uses the system clock.</param>
-    /// <param name="logger">The logger. Null disables logging.</param>
+    /// <summary>Creates an executor without connecting to the engine.</summary>
+    /// <param name="time">The time provider, or null to use the system clock.</param>
+    /// <param name="logger">The logger, or null to disable logging.</param>
     /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST or the Docker context is invalid.</exception>
     public DockerExecutor(DockerExecutorOptions options, TimeProvider? time = null, ILogger<DockerExecutor>? logger = null)
         : base(RuntimePlugins.Docker)
@@ -91,7 +91,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         };
     }
 
-    /// <summary>The maximum wait for the description of the engine. Must be shorter than the limit of the agent.</summary>
+    /// <summary>Gets the timeout for reading engine information. Must be shorter than the agent's timeout.</summary>
     internal TimeSpan InfoTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc/>
@@ -111,8 +111,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
     /// <inheritdoc/>
     /// <remarks>
-    /// If the engine responds, but not to the request for this information, the last description is used. If there is none, the description
-    /// contains only the runtime.
+    /// If the engine is reachable but the info request times out, this returns the last known description or, failing that, one that lists
+    /// only the runtime.
     /// </remarks>
     public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
@@ -143,7 +143,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            // While an engine waits for a registry, it can block this request. All its containers continue, so this is no problem.
+            // This request can block while the engine waits for a registry. Containers keep running, so a ping is enough.
             await _services.Access.CallAsync((client, token) => client.System.PingAsync(token), cancellationToken);
         }
 
@@ -171,7 +171,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             _nodeIds = [.. _nodeIds, node.Id];
         }
 
-        // The networks of tasks have the current id.
+        // Task networks always use the current node ID.
         _networksNodeId = node.Id;
         _services.Hostname = node.Description is { Hostname.Length: > 0 } description ? description.Hostname : _services.Hostname;
         try
@@ -180,7 +180,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
-            // The containers are removed when the engine is reachable again.
+            // Stale containers will be removed once the engine is reachable.
         }
 
         _services.Events.Start();
@@ -218,7 +218,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    /// <remarks>If the node id is unknown or the engine is not reachable, the executor removes the containers later.</remarks>
+    /// <remarks>If the node ID is unknown or the engine is unreachable, container removal is deferred.</remarks>
     public override async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(knownTaskIds);
@@ -238,10 +238,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Releases all containers and closes the connection to the engine. The containers continue. A new executor can control them.
-    /// </summary>
-    /// <returns>A task that completes when all work of the executor has ended.</returns>
+    /// <summary>Closes the engine connection, leaving the containers running for a new executor to adopt.</summary>
+    /// <returns>A task that completes when all background work has stopped.</returns>
     public async ValueTask DisposeAsync()
     {
         if (_disposed)
@@ -271,7 +269,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    // Null means unknown. The node must describe itself also if a broken volume plugin blocks this list.
+    // Returns null on failure, so that a broken volume plugin cannot keep the node from reporting its description.
     private async Task<IList<VolumeResponse>?> ListLocalVolumesAsync(CancellationToken cancellationToken)
     {
         var request = new VolumesListParameters { Filters = EngineAccess.Filters(("driver", [LocalVolumes.Driver])) };
@@ -289,7 +287,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    // Without a controller, the container can be removed if the node no longer knows its task.
+    // Once its controller is closed, a container can be removed if the node no longer tracks its task.
     private void OnControllerClosed(string taskId)
     {
         lock (_lock)
@@ -316,7 +314,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         await ReconcilePendingAsync(cancellationToken);
         foreach (string nodeId in _services.Ended.HasTasks ? _nodeIds : [])
         {
-            // Nobody received the events of containers that were started again while there was no connection.
+            // Catch up on containers that were restarted while the event stream was disconnected.
             foreach ((string container, string taskId) in await ListOwnAsync(nodeId, "running", cancellationToken))
             {
                 _services.Ended.Check(container, taskId);
@@ -371,7 +369,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     {
         IList<ContainerListResponse> found = await ListAsync($"{ContainerLabels.Owner}={nodeId}", status, cancellationToken);
 
-        // The engine already filters by label. The check is repeated here, because a container of another owner must never be changed.
+        // Double-check the engine's label filter, because another owner's container must never be modified.
         List<(string Id, string TaskId)> own = [];
         foreach (ContainerListResponse container in found)
         {
@@ -390,13 +388,13 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
     private async Task RemoveUnknownAsync(string container, string nodeId, string taskId, CancellationToken cancellationToken)
     {
-        // The containers are stopped in parallel, because each of them may use its full grace period.
+        // Stop containers in parallel, since each may take its full grace period.
         await _services.Starts.WaitAsync(cancellationToken);
         try
         {
             await _services.StopIfRunningAsync(container, cancellationToken);
 
-            // The new cluster does not know which data its user needs from the old one.
+            // Containers from a former cluster keep their volumes, since the user may still need the data.
             await (
                 _nodeIds.Contains(nodeId)
                     ? _services.RemoveAndKeepDataAsync(container, taskId, cancellationToken)
@@ -425,13 +423,13 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
         catch (DockerApiException)
         {
-            // The engine can remove a container that it cannot read.
+            // The engine can remove a container even if it cannot inspect it.
         }
 
         await _services.RemoveAsync(container, cancellationToken, keepVolumes);
     }
 
-    // Deletes files of tasks without a container. They remain if a node crashes before it creates a container or after it removes one.
+    // Deletes orphaned task files, which are left behind if the node crashes before creating a container or after removing one.
     private void DeleteOldFiles(string nodeId, HashSet<string> known)
     {
         try
@@ -452,8 +450,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    // Ends the containers that this node started under an earlier id, for example before its disk was lost. No cluster controls them. They
-    // continue until the node gets work from its new cluster.
+    // Removes orphaned containers that this node started under a former ID, for example before losing its disk. They keep running until the
+    // new cluster assigns work to the node.
     private async Task EndFormerWorkAsync(CancellationToken cancellationToken)
     {
         string driver = _services.NetworkSync.Driver;
@@ -478,7 +476,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             former = [.. former.Where(c => !IsKnown(c.TaskId, known))];
             await Task.WhenAll(former.Select(c => RemoveUnknownAsync(c.Id, c.NodeId, c.TaskId, cancellationToken)));
 
-            // A container that could not be removed is tried again with the next task.
+            // Failed removals are retried when the next task arrives.
             _clearedIds = former.Count == 0 ? ids : _clearedIds;
         }
         finally

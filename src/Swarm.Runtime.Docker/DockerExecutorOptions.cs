@@ -11,70 +11,70 @@ namespace Swarm.Runtime.Docker;
 /// <summary>Options for <see cref="DockerExecutor"/>.</summary>
 public sealed class DockerExecutorOptions
 {
-    /// <summary>The address of the engine on Linux and macOS, if nothing selects another one.</summary>
+    /// <summary>The default engine address on Linux and macOS.</summary>
     public const string DefaultEndpoint = "unix:///var/run/docker.sock";
 
     internal const string DefaultToolsImage = "busybox:stable-musl";
     internal const string Endpoints = "unix:///path, npipe:////./pipe/name, tcp://host:port, http://host:port or https://host:port";
 
     /// <summary>
-    /// The address of the engine: <c>unix:///path</c>, <c>npipe:////./pipe/name</c>, <c>tcp://host:port</c>, <c>http://host:port</c> or
-    /// <c>https://host:port</c>. Default: null, which uses DOCKER_HOST, then the current context of the <c>docker</c> command, then
-    /// <see cref="DefaultEndpoint"/> or, on Windows, the pipe <c>docker_engine</c>. TLS is used for https. It is also used for tcp if
-    /// <see cref="CertificateDirectory"/> or DOCKER_TLS_VERIFY is set. The default port of tcp is 2375, or 2376 with TLS.
+    /// The engine address: <c>unix:///path</c>, <c>npipe:////./pipe/name</c>, <c>tcp://host:port</c>, <c>http://host:port</c> or
+    /// <c>https://host:port</c>. If null (the default), falls back to DOCKER_HOST, then the current Docker CLI context, then
+    /// <see cref="DefaultEndpoint"/> (on Windows, the <c>docker_engine</c> pipe). TLS is used for <c>https</c>, and for <c>tcp</c> when
+    /// <see cref="CertificateDirectory"/> or DOCKER_TLS_VERIFY is set. The default <c>tcp</c> port is 2375, or 2376 with TLS.
     /// </summary>
     public Uri? Endpoint { get; set; }
 
     /// <summary>
-    /// The directory with the TLS files, in the same format as for Docker's own client. Default: null, which uses DOCKER_CERT_PATH or
-    /// <c>.docker</c> in the home directory.
+    /// The directory containing the TLS files, in the Docker CLI's layout. If null (the default), DOCKER_CERT_PATH or <c>~/.docker</c> is
+    /// used.
     /// <list type="bullet">
-    /// <item><c>ca.pem</c>: the trusted certificate authorities. If it is missing, the authorities of the system are trusted.</item>
-    /// <item><c>cert.pem</c> and <c>key.pem</c>: the client certificate and its key. Provide both or none.</item>
+    /// <item><c>ca.pem</c>: the trusted CAs. If it is missing, the system trust store is used.</item>
+    /// <item><c>cert.pem</c> and <c>key.pem</c>: the client certificate and its key. Provide both or neither.</item>
     /// </list>
-    /// The files are read again after a lost connection. The certificate of the engine is always validated.
+    /// The files are reloaded on reconnect. The engine's certificate is always validated.
     /// </summary>
     public string? CertificateDirectory { get; set; }
 
     /// <summary>
-    /// The id of the node that owns the containers. Default: null, which uses all ids from calls of
-    /// <see cref="IExecutor.ConfigureAsync"/>. The executor changes only containers with the label of this node.
+    /// The ID of the node that owns the containers. The executor only modifies containers labeled with this node. If null (the default),
+    /// every ID passed to <see cref="IExecutor.ConfigureAsync"/> is used.
     /// </summary>
     public string? NodeId { get; set; }
 
     /// <summary>
-    /// The version of the Engine API, for example <c>1.41</c>. Minimum: 1.24. Default: null, which uses the newest version that both the
-    /// engine and this executor support.
+    /// The Engine API version, such as <c>1.41</c>. The minimum is 1.24. If null (the default), the newest version that both the engine and
+    /// this executor support is used.
     /// </summary>
     public string? ApiVersion { get; set; }
 
     /// <summary>
-    /// The maximum time that a pull can stay without progress if the image already exists on the node. After this time, the existing image
-    /// is used. Without an existing image, the limit is ten times as long, and then the pull fails. Default: 5 s. Range: 100 ms to 10 min.
+    /// How long a pull can stall before the node falls back to its local copy of the image. Without a local copy, the pull fails after ten
+    /// times this duration. Default: 5 s. Range: 100 ms to 10 min.
     /// </summary>
     public TimeSpan PullStallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The image that supplies a static <c>/bin/busybox</c>, with which the executor reaches ports and kills commands when it cannot do so
-    /// from the host. It is pulled on first use, without credentials. Default: <c>busybox:stable-musl</c>, unless this machine has a
-    /// suitable BusyBox of its own.
+    /// The image that supplies a static <c>/bin/busybox</c>, which the executor uses to reach ports and kill commands when it cannot do so
+    /// from the host. It is pulled on first use, without credentials. Default: <c>busybox:stable-musl</c>, unless a suitable BusyBox is
+    /// installed on this machine.
     /// </summary>
     public string ToolsImage { get; set; } = DefaultToolsImage;
 
-    /// <summary>The timeout for one call to the engine, except streams and waits. Default: 1 min. Range: 1 s to 1 h.</summary>
+    /// <summary>The timeout for each engine call, excluding streams and waits. Default: 1 min. Range: 1 s to 1 h.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>The delay before a new connection attempt after the connection was lost. Default: 1 s. Range: 10 ms to 1 min.</summary>
+    /// <summary>The delay before reconnecting to the engine. Default: 1 s. Range: 10 ms to 1 min.</summary>
     public TimeSpan ReconnectDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The grace period of containers whose specification contains none. Default: 10 s. Must not be negative.</summary>
+    /// <summary>The stop grace period for containers that do not specify one. Default: 10 s. Must not be negative.</summary>
     public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;
 
     /// <summary>
-    /// A directory in memory (tmpfs) for the files of secrets and configs, which containers mount. Each node uses its own subdirectory.
-    /// Created if it does not exist. The engine must see the directory under the same path. Default: null, which uses a directory in /run
-    /// or /dev/shm if the endpoint is a unix socket on Linux. For other engines and for Docker Desktop, the files are copied into the
-    /// containers, and so to the disk of the engine.
+    /// A tmpfs directory for the secret and config files that containers mount, with one subdirectory per node. It is created if missing,
+    /// and the engine must see it at the same path. If null (the default), a directory under /run or /dev/shm is used for Unix socket
+    /// endpoints on Linux. For other endpoints and Docker Desktop, the files are copied into the containers, which stores them on the
+    /// engine's disk.
     /// </summary>
     public string? SecretsDirectory
     {
@@ -84,10 +84,10 @@ public sealed class DockerExecutorOptions
     }
 
     /// <summary>
-    /// The path of the unix socket on which this program serves Docker's API (<c>MapDockerEngineApi</c>). Tasks that mount the socket of the
-    /// engine get this socket instead, so that tools find the cluster. The connection works again after this program restarts.
-    /// This needs Linux 5.8 and a shared mount, as with systemd. On other machines, restart these services after this program.
-    /// Default: null, which changes no mounts.
+    /// The path of the Unix socket on which this application serves the Docker API (<c>MapDockerEngineApi</c>). Tasks that mount the engine
+    /// socket get this one instead, so that tools can reach the cluster. The mount survives an application restart on Linux 5.8 or later
+    /// with shared mount propagation, as under systemd. Elsewhere, restart those services after restarting the application. If null (the
+    /// default), mounts are left unchanged.
     /// </summary>
     public string? ApiSocket
     {
@@ -116,12 +116,10 @@ public sealed class DockerExecutorOptions
     /// <summary>The maximum number of bytes in an output line. Longer lines are split. Default: 16 KiB. Range: 64 bytes to 1 MiB.</summary>
     public int MaxLogLineBytes { get; set; } = 16 * 1024;
 
-    /// <summary>
-    /// The maximum number of containers that are created or started at the same time. Others wait. Default: 16. Range: 1 to 1,000.
-    /// </summary>
+    /// <summary>The maximum number of containers created or started concurrently. Default: 16. Range: 1 to 1,000.</summary>
     public int MaxConcurrentStarts { get; set; } = 16;
 
-    /// <summary>The maximum number of images that are pulled at the same time. Others wait. Default: 3. Range: 1 to 100.</summary>
+    /// <summary>The maximum number of concurrent image pulls. Default: 3. Range: 1 to 100.</summary>
     public int MaxConcurrentPulls { get; set; } = 3;
 
     /// <summary>
@@ -130,14 +128,14 @@ public sealed class DockerExecutorOptions
     /// <exception cref="ArgumentException">An option, <c>DOCKER_HOST</c> or the Docker context is invalid.</exception>
     public Uri ResolveEndpoint() => new DockerEngineConnector(this).Endpoint;
 
-    /// <summary>Gets or sets the id of the current boot. Null: that of Linux.</summary>
+    /// <summary>Gets or sets the current boot ID, or null to read it from the Linux kernel.</summary>
     internal string? BootId { get; set; }
 
     /// <summary>Gets or sets whether root may bypass the engine. Tests turn this off to act like an unprivileged process.</summary>
     internal bool UseHostKernel { get; set; } = true;
 
     /// <summary>Validates the options.</summary>
-    /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()
     {
         Check(Endpoint is null || (Endpoint.IsAbsoluteUri && EngineAddress.IsKnown(Endpoint)), nameof(Endpoint), $"must be {Endpoints}");

@@ -3,9 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>
-/// The log messages of the Docker executor. Event ids and names are public: add new ones, but do not change existing ones.
-/// </summary>
+/// <summary>Log messages for the Docker executor. Event IDs and names are public API, so do not change existing ones.</summary>
 internal static partial class DockerLog
 {
     [LoggerMessage(

@@ -14,7 +14,7 @@ using NodeDescription = Swarm.Api.NodeDescription;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>The objects that all controllers of an executor share.</summary>
+/// <summary>Services shared by all of an executor's task controllers.</summary>
 internal sealed record DockerServices(
     DockerExecutorOptions Options,
     EngineAccess Access,
@@ -34,56 +34,56 @@ internal sealed record DockerServices(
     /// <summary>Enforces egress policies.</summary>
     public required EgressNetworks Egress { get; init; }
 
-    /// <summary>Receives errors.</summary>
+    /// <summary>The executor's logger.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Called with the id of the task when a controller is closed.</summary>
+    /// <summary>Called with the task ID when a controller is closed.</summary>
     public Action<string> OnControllerClosed { get; init; } = static _ => { };
 
     /// <summary>
-    /// Ends the containers that this node started under an earlier id. Call it before a new container is created, because they can have the
-    /// same volumes, ports and addresses.
+    /// Removes containers that this node started under a former ID. Call it before creating a container, since they may hold the same
+    /// volumes, ports or addresses.
     /// </summary>
     public Func<CancellationToken, Task> EndFormerWorkAsync { get; init; } = static _ => Task.CompletedTask;
 
     /// <summary>Limits the number of containers that start at the same time.</summary>
     public SemaphoreSlim Starts { get; } = new(Options.MaxConcurrentStarts);
 
-    /// <summary>Limits the logs of new containers.</summary>
+    /// <summary>Caps the log size of new containers.</summary>
     public LogLimit LogLimit { get; } = new();
 
     /// <summary>What the engine can enforce and the node allows.</summary>
     public EngineCapabilities Capabilities { get; } = new(Options, Access);
 
-    /// <summary>Knows whether the disk of the engine is full.</summary>
+    /// <summary>Tracks whether the engine's disk is full.</summary>
     public EngineDisk Disk { get; } = new();
 
     /// <summary>Evicts runs and sandboxes that write too much.</summary>
     public DiskEviction Eviction { get; } = new();
 
-    /// <summary>Decides whether a task that has ended soon keeps its unnamed volumes.</summary>
+    /// <summary>Decides whether a task that exited early keeps its anonymous volumes.</summary>
     public EarlyEnds EarlyEnds { get; } = new();
 
-    /// <summary>The id of the current boot of the engine's machine. Empty if it is unknown.</summary>
+    /// <summary>The engine host's current boot ID, or an empty string if unknown.</summary>
     public string BootId { get; init; } = "";
 
-    /// <summary>The last description of the machine from the engine.</summary>
+    /// <summary>The latest node description obtained from the engine.</summary>
     public NodeDescription? Description { get; set; }
 
-    /// <summary>The engine's last description of itself. Null until the node has been described.</summary>
+    /// <summary>The engine's latest system information, or null until it is first read.</summary>
     public SystemInfoResponse? Info { get; set; }
 
     /// <summary>The tools that are copied into containers.</summary>
     public BusyBoxCache Tools { get; } = new();
 
-    /// <summary>The name of the node in the cluster. Empty if unknown.</summary>
+    /// <summary>The node's name in the cluster, or an empty string if unknown.</summary>
     public string Hostname { get; set; } = "";
 
-    /// <summary>The values of templates. The node can have another name than the machine of the engine.</summary>
+    /// <summary>The node values used in templates. The node's name can differ from the engine's host name.</summary>
     public NodeDescription TemplateNode =>
         new() { Hostname = Hostname.Length > 0 ? Hostname : Description?.Hostname ?? "", Platform = Description?.Platform };
 
-    /// <summary>Gets the state of a container by name or id. Returns null if it does not exist.</summary>
+    /// <summary>Inspects a container by name or ID, or returns null if it does not exist.</summary>
     public Task<ContainerInspectResponse?> InspectAsync(string container, CancellationToken cancellationToken) =>
         Access.CallIfExistsAsync<ContainerInspectResponse>(
             (client, token) => client.Containers.InspectContainerAsync(container, token),
@@ -91,7 +91,7 @@ internal sealed record DockerServices(
         );
 
     /// <summary>
-    /// Requests a container to stop, and kills it after the grace period. Also succeeds if the container does not run or does not exist.
+    /// Asks a container to stop, and kills it after the grace period. Succeeds even if the container is already stopped or does not exist.
     /// </summary>
     public async Task StopAsync(string container, TimeSpan grace, CancellationToken cancellationToken)
     {
@@ -105,9 +105,9 @@ internal sealed record DockerServices(
     }
 
     /// <summary>
-    /// Stops a container if it runs, or if the engine cannot read it. Its own grace period applies, because the task may be unknown.
+    /// Stops a container that is running or cannot be inspected. Uses the container's stop timeout, because its task may be unknown.
     /// </summary>
-    /// <returns>True if the container was running. False if this is unknown.</returns>
+    /// <returns>True if the container is known to have been running.</returns>
     public async Task<bool> StopIfRunningAsync(string container, CancellationToken cancellationToken)
     {
         ContainerInspectResponse? found = null;
@@ -121,14 +121,14 @@ internal sealed record DockerServices(
         }
         catch (DockerApiException)
         {
-            // The container may run.
+            // The container may be running, so stop it anyway.
         }
 
         await StopAsync(container, found?.Config?.StopTimeout ?? Options.StopGracePeriod, cancellationToken);
         return found is not null;
     }
 
-    /// <summary>Creates a container that never starts, replacing any that has its name. The caller removes it.</summary>
+    /// <summary>Creates a probe container without starting it, replacing any with the same name. The caller must remove it.</summary>
     public async Task CreateProbeAsync(string name, string image, List<Mount> mounts, CancellationToken cancellationToken)
     {
         var probe = new CreateContainerParameters
@@ -150,7 +150,7 @@ internal sealed record DockerServices(
         );
     }
 
-    /// <summary>Creates a container that never starts, reads it, and removes it.</summary>
+    /// <summary>Creates, inspects and removes a probe container without starting it.</summary>
     public async Task<ContainerInspectResponse?> ProbeAsync(string name, string image, CancellationToken cancellationToken)
     {
         await CreateProbeAsync(name, image, [], cancellationToken);
@@ -164,7 +164,7 @@ internal sealed record DockerServices(
         }
     }
 
-    /// <summary>Removes the container of a task, but keeps its unnamed volumes that have files.</summary>
+    /// <summary>Removes a task's container, but keeps any anonymous volumes that contain files.</summary>
     public async Task RemoveAndKeepDataAsync(string container, string taskId, CancellationToken cancellationToken)
     {
         ContainerInspectResponse? found;
@@ -202,9 +202,9 @@ internal sealed record DockerServices(
     /// <summary>
     /// Removes a container, in any state. The removal may still be in progress when this method returns.
     /// </summary>
-    /// <param name="container">The name or id of the container.</param>
+    /// <param name="container">The container name or ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <param name="keepVolumes">False to remove its anonymous volumes, too.</param>
+    /// <param name="keepVolumes">True to keep the container's anonymous volumes.</param>
     /// <returns>False if the removal is still in progress.</returns>
     public async Task<bool> RemoveAsync(string container, CancellationToken cancellationToken, bool keepVolumes = false)
     {
@@ -221,7 +221,7 @@ internal sealed record DockerServices(
         {
             if (EngineTexts.IsRemovalInProgress(EngineAccess.GetMessage(e)))
             {
-                // An earlier, cancelled call removes the container.
+                // An earlier call that was canceled is still removing the container.
                 return false;
             }
 

@@ -9,9 +9,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds the Docker executor to a node.</summary>
 public static class SwarmBuilderDockerExtensions
 {
-    /// <summary>Lets the node run tasks as containers of a Docker Engine.</summary>
-    /// <param name="configure">Sets the options. Null uses the defaults: the engine at DOCKER_HOST or at the usual socket.</param>
-    /// <remarks>Several calls configure the same executor, in the order of the calls.</remarks>
+    /// <summary>Configures the node to run tasks as Docker containers.</summary>
+    /// <param name="configure">
+    /// An optional delegate that configures the executor. By default, it connects to DOCKER_HOST, the current Docker context or the default
+    /// socket.
+    /// </param>
+    /// <remarks>Multiple calls configure the same executor and are applied in order.</remarks>
     public static ISwarmBuilder UseDockerExecutor(this ISwarmBuilder builder, Action<DockerExecutorOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -29,6 +32,6 @@ public static class SwarmBuilderDockerExtensions
         });
     }
 
-    /// <summary>Marks services that already contain the executor.</summary>
+    /// <summary>A marker service indicating that the executor is already registered.</summary>
     private sealed class Registration;
 }

@@ -13,17 +13,16 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Runs tasks as processes of the operating system. Accepts generic tasks of kind <c>process</c> whose payload is a
-/// <see cref="ProcessSpec"/>. Needs Linux 5.3 or later on x86-64 or arm64. Thread-safe.
+/// Runs tasks as operating system processes. Accepts generic tasks of kind <c>process</c> whose payload is a <see cref="ProcessSpec"/>.
+/// Requires Linux 5.3 or later on x86-64 or arm64. This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>Each task runs under a small supervisor in its own session. So processes continue after the agent ends, even after SIGKILL. A new
-/// executor for the same state directory finds the processes and controls them. It also gets the exit codes of processes that ended in the
-/// meantime.</para>
+/// <para>Each task runs in a separate session under a small supervisor, so its processes outlive the agent, even if the agent receives
+/// SIGKILL. A new executor with the same state directory adopts them and collects the exit codes of any that exited in the meantime.</para>
 /// <para>Disposing the executor does not stop the processes. To stop them, call <see cref="ITaskController.ShutdownAsync"/>.</para>
-/// <para>Security: every user who can create services can run programs on this node, also as root if the agent runs as root and the
-/// specification says so. Without a user in the specification, tasks run as <see cref="ProcessExecutorOptions.DefaultUser"/>. By default,
-/// this is a user of their service, who cannot access the tasks of other services. Add this executor only if you want this.</para>
+/// <para>Security: adding this executor lets anyone who can create services run programs on this node, including as root if the agent runs
+/// as root. Tasks that do not specify a user run as <see cref="ProcessExecutorOptions.DefaultUser"/>. If the agent runs as root, the
+/// default is a per-service user that cannot access other services' tasks.</para>
 /// </remarks>
 public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
 {
@@ -33,12 +32,13 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     private readonly FileStream _stateLock;
     private volatile string _hostname = Environment.MachineName;
 
-    /// <summary>Creates an executor and locks its state directory. Does not change any process.</summary>
-    /// <param name="logger">The logger. Null disables logging.</param>
-    /// <param name="time">The clock. Null uses the system clock.</param>
+    /// <summary>Creates an executor and locks its state directory. Running processes are not affected.</summary>
+    /// <param name="logger">The logger, or null to disable logging.</param>
+    /// <param name="time">The time provider, or null to use the system clock.</param>
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
-    /// <exception cref="SwarmException">FailedPrecondition: the state directory is not writable or in use, or the system is not
-    /// supported.</exception>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the state directory is in use or not writable, or the platform is unsupported.
+    /// </exception>
     public ProcessExecutor(ProcessExecutorOptions options, ILogger<ProcessExecutor>? logger = null, TimeProvider? time = null)
         : base(RuntimePlugins.Process)
     {
@@ -95,12 +95,12 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
             {
                 Hostname = Environment.MachineName,
 
-                // Docker's scheduler compares this value with the platforms of an image, and case matters. So it does not select nodes without a
-                // container runtime. Placement constraints ignore the case.
+                // Docker's scheduler matches image platforms case-sensitively, so the capital L keeps containers off nodes that have no
+                // container runtime. Placement constraints are case-insensitive and still match.
                 Platform = new Platform { Os = "Linux", Architecture = ArchitectureName },
                 Resources = new Resources { NanoCpus = Environment.ProcessorCount * 1_000_000_000L, MemoryBytes = MemoryBytes() },
 
-                // Processes use the network of the node, also if the node cannot connect them to other networks.
+                // The host network is always available, even if the node cannot attach processes to other networks.
                 Engine = new EngineDescription
                 {
                     Plugins = { RuntimePlugins.Describe(RuntimeName), NetworkDrivers.Describe(NetworkObjects.Host) },
@@ -140,7 +140,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
 
         _services.Dependencies.DeleteUnknown(known);
 
-        // Processes whose directory no longer exists, for example because somebody deleted it.
+        // Kill orphaned processes whose task directory has been deleted.
         string[] keep = [.. known.Select(id => new TaskDirectory(_services.TasksDirectory, id).Work)];
         ProcessScan scan = await _services.Scanner.ScanAsync();
         IEnumerable<string> strays = scan
@@ -164,7 +164,8 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <summary>
-    /// Releases all tasks and the state directory. The processes continue. A new executor for the same directory can control them.
+    /// Detaches from all tasks and unlocks the state directory. Processes keep running and can be adopted by a new executor with the same
+    /// directory.
     /// </summary>
     /// <returns>A task that completes when everything is released.</returns>
     public async ValueTask DisposeAsync()
@@ -187,7 +188,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         await _stateLock.DisposeAsync();
     }
 
-    /// <summary>The values of templates, as on nodes with containers.</summary>
+    /// <summary>Gets the node values for template expansion, which match those on container nodes.</summary>
     internal NodeDescription TemplateNode =>
         new()
         {
@@ -219,7 +220,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    // An error of one task must not prevent the removal of other tasks.
+    // Returns the error instead of throwing, so that the remaining tasks are still removed.
     private async Task<Exception?> TryRemoveTaskAsync(string id, CancellationToken cancellationToken)
     {
         ProcessRun run = FindRun(id);
@@ -250,7 +251,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
             TaskDirectory.CreatePassThrough(stateDirectory);
             TaskDirectory.CreatePassThrough(tasksDirectory);
 
-            // Processes of other users can enter this directory. A user who can open the file could lock it.
+            // Make the file owner-only: other users can traverse this directory, and anyone who can open the file could lock it.
             return new FileStream(
                 path,
                 new FileStreamOptions

@@ -7,27 +7,28 @@ namespace Swarm.Runtime.Process;
 public sealed class ProcessExecutorOptions
 {
     /// <summary>
-    /// The absolute path of the executor's state, with one directory per task. Created if missing. Only one executor can use it at a time.
-    /// <c>UseProcessExecutor</c> defaults it to <c>process</c> in the node's state directory; otherwise it is required.
+    /// Gets or sets the absolute path of the state directory, which holds one subdirectory per task and is created if missing. Only one
+    /// executor can use it at a time. <c>UseProcessExecutor</c> defaults it to <c>process</c> in the node's state directory; otherwise it
+    /// is required.
     /// </summary>
     public string StateDirectory { get; set; } = "";
 
     /// <summary>
-    /// The directory for secrets and configs of tasks. Default: null, which uses a memory file system at /run or /dev/shm. If there is
-    /// none, the files are in the directory of the task.
+    /// Gets or sets the directory for task secrets and configs. The default, null, uses a tmpfs at /run or /dev/shm, falling back to the
+    /// task directory.
     /// </summary>
     public string? SecretsDirectory { get; set; }
 
     /// <summary>
-    /// The user that runs a task if its specification contains no user: a name or uid, optionally with <c>:group</c>. Default: empty. Then
-    /// each service has its own user id without an account if this program runs as root. Otherwise, tasks run as the user of this program.
-    /// <c>root</c> gives tasks all permissions on this machine. The user needs access to the state directory.
+    /// Gets or sets the user for tasks that do not specify one, as a name or UID with an optional <c>:group</c>. The user needs access to
+    /// the state directory, and <c>root</c> gives tasks full control of the machine. When empty (the default), tasks run as the current
+    /// user or, if that is root, under a per-service UID that has no account.
     /// </summary>
     public string DefaultUser { get; set; } = "";
 
     /// <summary>
-    /// The directories in which commands are looked up, separated by colons. Tasks receive this value as PATH. Default: PATH of this
-    /// process.
+    /// Gets or sets the colon-separated directories to search for commands. Tasks receive this value as PATH. The default is the current
+    /// PATH.
     /// </summary>
     public string SearchPath { get; set; } =
         Environment.GetEnvironmentVariable("PATH") is { Length: > 0 } path
@@ -35,48 +36,54 @@ public sealed class ProcessExecutorOptions
             : "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     /// <summary>
-    /// The environment variables of this process that tasks also receive. Other variables are not passed on. Default: LANG, LC_ALL, TZ,
-    /// TMPDIR and DOTNET_ROOT.
+    /// Gets the names of the only environment variables that tasks inherit from this process. The defaults are LANG, LC_ALL, TZ, TMPDIR and
+    /// DOTNET_ROOT.
     /// </summary>
     public IList<string> PassedVariables { get; } = ["LANG", "LC_ALL", "TZ", "TMPDIR", "DOTNET_ROOT"];
 
     /// <summary>
-    /// The maximum time for a process to end after a stop signal, if the specification contains no value. Default: 10 s. Must not be
-    /// negative.
+    /// Gets or sets how long a process has to exit after the stop signal, unless its specification overrides it. Must not be negative. The
+    /// default is 10 seconds.
     /// </summary>
     public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;
 
     /// <summary>
-    /// The maximum time for killed processes to end. After this time, the executor reports an error. Default: 10 s. Range: 1 s to 10 min.
+    /// Gets or sets how long to wait for killed processes to exit before reporting an error, from 1 second to 10 minutes. The default is 10
+    /// seconds.
     /// </summary>
     public TimeSpan KillTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The maximum number of commands that start at the same time. Other tasks wait. Default: 16. Range: 1 to 1,000.</summary>
+    /// <summary>
+    /// Gets or sets how many commands can be starting concurrently, from 1 to 1,000. Additional starts are queued. The default is 16.
+    /// </summary>
     public int MaxConcurrentStarts { get; set; } = 16;
 
-    /// <summary>The maximum number of stored output bytes for each task. Default: 10 MiB. Range: 64 KiB to 1 GiB.</summary>
+    /// <summary>Gets or sets the maximum bytes of output retained per task, from 64 KiB to 1 GiB. The default is 10 MiB.</summary>
     public long MaxLogBytes { get; set; } = 10 * 1024 * 1024;
 
-    /// <summary>The maximum number of bytes in an output line. Longer lines are split. Default: 16 KiB. Range: 64 bytes to 1 MiB.</summary>
+    /// <summary>
+    /// Gets or sets the maximum output line length, from 64 bytes to 1 MiB. Longer lines are split. The default is 16 KiB.
+    /// </summary>
     public int MaxLogLineBytes { get; set; } = 16 * 1024;
 
     /// <summary>
-    /// The interval at which the executor reads new output and port files of running tasks. Default: 100 ms. Range: 10 ms to 10 s.
+    /// Gets or sets how often running tasks are polled for new output and port file changes, from 10 ms to 10 seconds. The default is 100
+    /// ms.
     /// </summary>
     public TimeSpan PollInterval { get; set; } = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>The maximum number of ports that a task can report. Default: 64. Range: 1 to 1,000.</summary>
+    /// <summary>Gets or sets the maximum number of ports a task can report, from 1 to 1,000. The default is 64.</summary>
     public int MaxPorts { get; set; } = 64;
 
     /// <summary>
-    /// A directory in a cgroup v2 hierarchy. Each task gets its own cgroup in it. Default: null, which uses <c>swarm</c> at the root of the
-    /// hierarchy if it is writable. An empty value disables cgroups. Without cgroups, tasks cannot have limits. Then a child process can
-    /// also survive its task if it leaves the session and clears its environment.
+    /// Gets or sets the cgroup v2 directory under which each task's cgroup is created. The default, null, uses <c>swarm</c> at the root of
+    /// the hierarchy if it is writable. An empty string disables cgroups. Without cgroups, resource limits are unavailable, and a child
+    /// process can outlive its task by leaving the session and clearing its environment.
     /// </summary>
     public string? CgroupDirectory { get; set; }
 
     /// <summary>Validates the options.</summary>
-    /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
+    /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     internal void Validate()
     {
         Check(StateDirectory.Length > 0, nameof(StateDirectory), "must be given");

@@ -3,9 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>
-/// The log messages of the process executor. Event ids and names are public: add new ones, but do not change existing ones.
-/// </summary>
+/// <summary>Log messages for the process executor. Event IDs and names are a public contract, so existing ones must not change.</summary>
 internal static partial class ProcessLog
 {
     [LoggerMessage(EventId = 501, Level = LogLevel.Information, Message = "Task {TaskId}: found its running process {Pid} after a restart")]

@@ -49,7 +49,7 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
             }
             catch (TaskControllerException e) when (e.Kind == TaskControllerErrorKind.AlreadyStarted)
             {
-                // An earlier agent started the command, but did not wait until it listened.
+                // A previous agent started the command, but it may not be listening yet.
                 await WaitForPortAsync(run, cancellationToken);
                 throw;
             }

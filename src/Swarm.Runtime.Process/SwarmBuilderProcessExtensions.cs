@@ -11,10 +11,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderProcessExtensions
 {
     /// <summary>
-    /// Lets the node run programs of its machine as tasks. Security: every user who can create services can then run programs on this node.
+    /// Enables the node to run tasks as local processes. This allows anyone who can create services to run programs on the node.
     /// </summary>
-    /// <param name="configure">Sets the options. The state directory defaults to <c>process</c> in the node's.</param>
-    /// <remarks>Several calls configure the same executor, in the order of the calls.</remarks>
+    /// <param name="configure">
+    /// Configures the options. The state directory defaults to <c>process</c> under the node's state directory.
+    /// </param>
+    /// <remarks>Multiple calls configure the same executor and are applied in order.</remarks>
     public static ISwarmBuilder UseProcessExecutor(this ISwarmBuilder builder, Action<ProcessExecutorOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -37,6 +39,6 @@ public static class SwarmBuilderProcessExtensions
         });
     }
 
-    /// <summary>Marks services that already contain the executor.</summary>
+    /// <summary>A marker service that prevents duplicate registration.</summary>
     private sealed class Registration;
 }

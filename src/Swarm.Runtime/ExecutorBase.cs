@@ -8,13 +8,15 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Base class for executors. Accepts the generic tasks of one kind, describes only its plugin, and ignores the configuration of the node.
-/// Thread-safe.
+/// A base class for executors. By default, it accepts generic tasks of one kind, advertises only its runtime plugin and ignores node
+/// configuration. This type is thread-safe.
 /// </summary>
 public abstract class ExecutorBase : IExecutor
 {
     /// <summary>Creates an executor.</summary>
-    /// <param name="runtimeName">The name of the runtime. Tasks of this kind use the executor. Must be lower case and not empty.</param>
+    /// <param name="runtimeName">
+    /// The runtime name, which is also the task kind that the executor accepts. Must be lowercase and non-empty.
+    /// </param>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     protected ExecutorBase(string runtimeName)
     {
@@ -26,12 +28,12 @@ public abstract class ExecutorBase : IExecutor
     public string RuntimeName { get; }
 
     /// <inheritdoc/>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual INodeImages? Images => null;
 
     /// <inheritdoc/>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual void UseNetworks(ITaskNetworks networks) { }
 
@@ -66,14 +68,14 @@ public abstract class ExecutorBase : IExecutor
     /// <inheritdoc/>
     public abstract Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default);
 
-    /// <summary>Creates the controller of one task, without side effects. See <see cref="IExecutor.CreateController"/>.</summary>
-    /// <param name="task">A task of this executor's kind. Do not change it.</param>
+    /// <summary>Creates a controller for a task, without side effects. See <see cref="IExecutor.CreateController"/>.</summary>
+    /// <param name="task">A task that this executor can run. Do not modify it.</param>
     /// <param name="dependencies">The secrets and configs assigned to this node.</param>
-    /// <returns>The controller. The caller disposes it.</returns>
+    /// <returns>The controller, which the caller must dispose.</returns>
     protected abstract ITaskController NewController(ClusterTask task, ITaskDependencies dependencies);
 
-    /// <summary>Checks that the id of a task can be a part of the name of a directory or container.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Validates that a task ID is safe to use in a directory or container name.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     protected static void CheckId(ClusterTask task)
     {

@@ -7,87 +7,87 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Runs tasks of one runtime on a node. A node can have several executors. Each task uses the first executor that can run it.
+/// Runs a node's tasks for a single runtime. If a node has several executors, each task goes to the first one that can run it.
 /// </summary>
 /// <remarks>
-/// Implementations must be thread-safe and should not block the caller. A blocked call delays other tasks, but not the heartbeats of the
-/// node. Asynchronous calls continue in the caller's synchronization context, for example in a mailbox or a simulator's loop.
+/// Implementations must be thread-safe and should not block. Blocking delays other tasks, though not the node's heartbeats. Asynchronous
+/// calls resume on the caller's synchronization context, such as a mailbox or a simulator's loop.
 /// </remarks>
 public interface IExecutor
 {
     /// <summary>
-    /// The name of the runtime, for example <c>process</c>, <c>inproc</c> or <c>docker</c>. Must be lower case and unique on a node. The
-    /// node lists this name as a plugin of type <see cref="RuntimePlugins.PluginType"/>. Generic tasks use it as their kind.
+    /// Gets the runtime name, such as <c>process</c>, <c>inproc</c> or <c>docker</c>, which must be lowercase and unique within a node. The
+    /// node advertises it as a plugin of type <see cref="RuntimePlugins.PluginType"/>, and generic tasks specify it as their kind.
     /// </summary>
     string RuntimeName { get; }
 
-    /// <summary>Gets the images of the node that the tasks of this executor use.</summary>
-    /// <value>Default: null. Then the tasks of this executor need no images.</value>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the local image store used by this executor's tasks.</summary>
+    /// <value>The image store, or null (the default) if the executor does not use images.</value>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     INodeImages? Images => null;
 
     /// <summary>
-    /// Gives the executor the networks of the node. The agent calls this method before all others, if the node has networks. Executors that
-    /// need networks only for tasks can ignore it, because <see cref="ITaskDependencies.Networks"/> contains the same object.
+    /// Supplies the node's networking, if it has any, before the agent calls any other method. Executors that need it only for individual
+    /// tasks can ignore this call and get the same object from <see cref="ITaskDependencies.Networks"/>.
     /// </summary>
-    /// <param name="networks">The networks of the node.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <param name="networks">The node's networks.</param>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     void UseNetworks(ITaskNetworks networks) { }
 
     /// <summary>
-    /// Describes what this executor adds to the node: its plugin, and what it knows about platform and resources. Unknown fields stay
-    /// unset. The agent merges the descriptions of all executors.
+    /// Describes the plugin, platform and resources that this executor contributes to the node. Leave unknown fields unset; the agent
+    /// merges the descriptions from all executors.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A new description object.</returns>
     Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Applies the cluster's settings for this node. First called at the start of the agent, with only the id and the host name of the node.
-    /// Then called at the start of each session and after each change of the node.
+    /// Applies the cluster's settings for this node. Called at agent startup with only the node ID and host name, then at the start of each
+    /// session and whenever the node changes.
     /// </summary>
-    /// <param name="node">The node object from the managers. Do not change it.</param>
+    /// <param name="node">The node as reported by the managers. Do not modify it.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the change is applied.</returns>
     Task ConfigureAsync(Node node, CancellationToken cancellationToken = default);
 
-    /// <summary>Checks whether the task requests the runtime of this executor. Does not validate the task.</summary>
-    /// <param name="task">The task. Do not change it.</param>
+    /// <summary>Determines whether a task targets this executor's runtime. Does not validate the task.</summary>
+    /// <param name="task">The task. Do not modify it.</param>
     /// <returns>True if <see cref="CreateController"/> accepts the task.</returns>
     bool CanRun(ClusterTask task);
 
     /// <summary>
-    /// Creates the controller of one task, without side effects. The work of this task may still run, for example after a crash of the
-    /// agent. In this case, the first call of the controller finds the work and continues it. The work is never started twice.
+    /// Creates a controller for a task, without side effects. If the workload is already running, for example after an agent crash, the
+    /// controller adopts it on first use and never starts it a second time.
     /// </summary>
-    /// <param name="task">The task with its last status. Do not change it. The work of an ended task must not run again.</param>
+    /// <param name="task">The task, with its last known status. Do not modify it. A task in a terminal state must not be run again.</param>
     /// <param name="dependencies">The secrets and configs assigned to this node.</param>
-    /// <returns>The controller. The caller disposes it.</returns>
+    /// <returns>The controller, which the caller must dispose.</returns>
     /// <exception cref="Swarm.Core.SwarmException">InvalidArgument: <see cref="CanRun"/> is false for the task.</exception>
     ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies);
 
-    /// <summary>Sets the keys that encrypt the network traffic of the node. Executors without networks ignore them.</summary>
+    /// <summary>Sets the keys used to encrypt the node's network traffic. Executors without networking ignore them.</summary>
     /// <param name="keys">All valid keys, newest first. Never log them.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the keys are in use.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
     /// <summary>
-    /// Stops and removes the work of tasks that the node no longer has. The agent calls this method after a manager has sent the tasks
-    /// of the node. Until then, the work of unknown tasks continues, because the list on the disk of the node can be lost or old. During
-    /// the call, tasks from this list can already have controllers. The agent creates all other controllers of this executor after the call
-    /// has ended. The node also calls this method without ids when it has left its cluster.
+    /// Stops and removes workloads that are no longer assigned to this node. Because the local task list may be stale or lost, the agent
+    /// calls this only after receiving its assignments from a manager, and unknown workloads keep running until then. Tasks on the local
+    /// list may already have controllers; all other controllers are created after this call completes. Also called with no IDs when the
+    /// node leaves its cluster.
     /// </summary>
     /// <remarks>
     /// If the call throws, the agent retries it with an updated list after 1 second, doubling up to 1 minute. Tasks can start in between.
     /// </remarks>
-    /// <param name="knownTaskIds">The ids of all tasks that the node has. Their work is kept.</param>
+    /// <param name="knownTaskIds">The IDs of the node's tasks, whose workloads must be kept.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>A task that completes when no work of other tasks runs.</returns>
+    /// <returns>A task that completes when all other workloads have stopped.</returns>
     Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default);
 }

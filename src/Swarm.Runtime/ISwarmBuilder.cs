@@ -4,11 +4,11 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// The result of <c>services.AddSwarmNode(…)</c>. Use it to add executors and to replace parts of the node. This package defines it, so
-/// that executor packages can extend it without a reference to managers or agents.
+/// A builder for adding executors and replacing node components, returned by <c>services.AddSwarmNode(…)</c>. It is defined here so that
+/// executor packages can extend it without referencing the manager or agent.
 /// </summary>
 public interface ISwarmBuilder
 {
-    /// <summary>The services of the application.</summary>
+    /// <summary>Gets the application's service collection.</summary>
     IServiceCollection Services { get; }
 }

@@ -7,35 +7,35 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>The secrets, configs and cluster volumes that the managers assigned to this node. Thread-safe.</summary>
+/// <summary>Provides the secrets, configs and cluster volumes assigned to this node. Implementations are thread-safe.</summary>
 public interface ITaskDependencies
 {
     /// <summary>Gets a secret.</summary>
-    /// <param name="id">The id of the secret.</param>
-    /// <returns>The secret. Do not change it. Null if the node does not have this secret, or does not have it yet.</returns>
+    /// <param name="id">The secret ID.</param>
+    /// <returns>The secret, or null if it is not currently available on this node. Do not modify it.</returns>
     Secret? GetSecret(string id);
 
     /// <summary>Gets a config.</summary>
-    /// <param name="id">The id of the config.</param>
-    /// <returns>The config. Do not change it. Null if the node does not have this config, or does not have it yet.</returns>
+    /// <param name="id">The config ID.</param>
+    /// <returns>The config, or null if it is not currently available on this node. Do not modify it.</returns>
     Config? GetConfig(string id);
 
-    /// <summary>
-    /// Gets the path at which a cluster volume is available on this node. The agent prepares and starts a task only when its volumes are
-    /// available.
-    /// </summary>
-    /// <param name="id">The id of the volume (<see cref="VolumeAttachment.Id"/>).</param>
-    /// <returns>An absolute path. Null if the volume is not available on this node.</returns>
+    /// <summary>Gets a cluster volume's local path. The agent does not prepare or start a task until its volumes are available.</summary>
+    /// <param name="id">The volume ID (<see cref="VolumeAttachment.Id"/>).</param>
+    /// <returns>An absolute path, or null if the volume is not available on this node.</returns>
     string? GetVolumePath(string id) => null;
 
-    /// <summary>Gets the object that connects tasks to networks.</summary>
-    /// <value>Default: <see cref="NoTaskNetworks"/>, which rejects tasks that need networks of the cluster.</value>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the service that attaches tasks to networks.</summary>
+    /// <value>The default is <see cref="NoTaskNetworks"/>, which rejects tasks that require cluster networks.</value>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     ITaskNetworks Networks => NoTaskNetworks.Instance;
 
-    /// <summary>Asks a manager for the public addresses of all nodes. Default: none, for an executor outside a cluster.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Asks a manager for the public addresses of all nodes. The default implementation, for executors outside a cluster, returns an empty
+    /// list.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     /// <exception cref="TaskControllerException">Temporary: no manager is reachable. Fatal: the manager does not support this.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     Task<IReadOnlyList<IPAddress>> GetNodeAddressesAsync(CancellationToken cancellationToken = default) =>

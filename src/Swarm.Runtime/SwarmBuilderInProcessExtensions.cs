@@ -10,7 +10,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds executors to a node.</summary>
 public static class SwarmBuilderInProcessExtensions
 {
-    /// <summary>Adds an executor. Each task uses the first added executor that can run it.</summary>
+    /// <summary>Adds an executor. Each task goes to the first registered executor that can run it.</summary>
     /// <param name="create">Creates the executor.</param>
     public static ISwarmBuilder UseExecutor(this ISwarmBuilder builder, Func<IServiceProvider, IExecutor> create)
     {
@@ -21,11 +21,11 @@ public static class SwarmBuilderInProcessExtensions
     }
 
     /// <summary>
-    /// Adds the executor that runs tasks as delegates inside this program. Messages that tasks write to the program's loggers also appear
-    /// in the log of the task. Several calls configure the same executor.
+    /// Adds an executor that runs tasks as in-process delegates. Messages that a task writes to the application's loggers also appear in
+    /// the task's log. Multiple calls configure the same executor.
     /// </summary>
-    /// <param name="register">Registers the delegates by name on the executor.</param>
-    /// <param name="configure">Changes the options. By default, tasks can use the services of the application.</param>
+    /// <param name="register">Registers named delegates with the executor.</param>
+    /// <param name="configure">Configures the options. By default, tasks can use the application's services.</param>
     public static ISwarmBuilder UseInProcessExecutor(
         this ISwarmBuilder builder,
         Action<InProcessExecutor> register,
@@ -56,6 +56,6 @@ public static class SwarmBuilderInProcessExtensions
         return executor;
     }
 
-    /// <summary>The arguments of one call of <see cref="UseInProcessExecutor"/>.</summary>
+    /// <summary>The registration callback from one call to <see cref="UseInProcessExecutor"/>.</summary>
     private sealed record InProcessSetup(Action<InProcessExecutor> Register);
 }

@@ -4,9 +4,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Base class for controllers. After close, every call fails with <see cref="TaskControllerErrorKind.Closed"/>, also a call in progress. By
-/// default, terminate does the same as shutdown, and update does nothing. File and access errors become errors of the task. Derived classes
-/// only implement the calls.
+/// A base class for task controllers. After disposal, both pending and new calls fail with <see cref="TaskControllerErrorKind.Closed"/>.
+/// I/O and access exceptions are converted to task errors. By default, terminate behaves like shutdown and update does nothing.
 /// </summary>
 public abstract class TaskControllerBase : ITaskController
 {
@@ -15,7 +14,7 @@ public abstract class TaskControllerBase : ITaskController
     private int _disposed;
 
     /// <summary>Creates a controller.</summary>
-    /// <param name="task">The task. Do not change it.</param>
+    /// <param name="task">The task. Do not modify it.</param>
     protected TaskControllerBase(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -23,7 +22,7 @@ public abstract class TaskControllerBase : ITaskController
         _whenClosed = _closed.Token;
     }
 
-    /// <summary>The current definition of the task. Do not change it.</summary>
+    /// <summary>Gets the current task definition. Do not modify it.</summary>
     protected ClusterTask Definition { get; private set; }
 
     /// <inheritdoc/>
@@ -58,7 +57,7 @@ public abstract class TaskControllerBase : ITaskController
     /// <summary>
     /// Closes the controller. The task keeps running. Calls in progress fail with <see cref="TaskControllerErrorKind.Closed"/>.
     /// </summary>
-    /// <returns>Completes when the controller is closed.</returns>
+    /// <returns>A task that completes when the controller is closed.</returns>
     public ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _disposed, 1) == 0)
@@ -71,8 +70,8 @@ public abstract class TaskControllerBase : ITaskController
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Applies a change of <see cref="Definition"/>. Does nothing by default.</summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
+    /// <summary>Called when <see cref="Definition"/> is updated. Does nothing by default.</summary>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
     /// <returns>A task that completes when the change is applied.</returns>
     protected virtual Task OnUpdateAsync(CancellationToken stop) => Task.CompletedTask;
 
@@ -80,7 +79,7 @@ public abstract class TaskControllerBase : ITaskController
     /// Prepares the task. See <see cref="ITaskController.PrepareAsync"/>. If the task was already prepared, throw
     /// <see cref="TaskControllerErrorKind.AlreadyPrepared"/>.
     /// </summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
     /// <returns>A task that completes when the task is ready to start.</returns>
     protected abstract Task OnPrepareAsync(CancellationToken stop);
 
@@ -88,30 +87,30 @@ public abstract class TaskControllerBase : ITaskController
     /// Starts the task. See <see cref="ITaskController.StartAsync"/>. If the task was already started, throw
     /// <see cref="TaskControllerErrorKind.AlreadyStarted"/>.
     /// </summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
-    /// <returns>A task that completes when the task runs.</returns>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
+    /// <returns>A task that completes when the workload is running.</returns>
     protected abstract Task OnStartAsync(CancellationToken stop);
 
     /// <summary>
-    /// Waits until the task ends. See <see cref="ITaskController.WaitAsync"/>. If the work itself was cancelled, the task ends with an
-    /// error.
+    /// Waits for the task to exit. See <see cref="ITaskController.WaitAsync"/>. Cancellation of the workload itself, rather than of this
+    /// call, fails the task.
     /// </summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
-    /// <returns>A task that completes when the work has ended with exit code 0.</returns>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
+    /// <returns>A task that completes when the workload exits with code 0.</returns>
     protected abstract Task OnWaitAsync(CancellationToken stop);
 
     /// <summary>Stops the task within its grace period. See <see cref="ITaskController.ShutdownAsync"/>.</summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
-    /// <returns>A task that completes when no work of the task runs.</returns>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
+    /// <returns>A task that completes when the workload has stopped.</returns>
     protected abstract Task OnShutdownAsync(CancellationToken stop);
 
     /// <summary>Stops the task immediately. By default, calls <see cref="OnShutdownAsync"/>.</summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
-    /// <returns>A task that completes when no work of the task runs.</returns>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
+    /// <returns>A task that completes when the workload has stopped.</returns>
     protected virtual Task OnTerminateAsync(CancellationToken stop) => OnShutdownAsync(stop);
 
-    /// <summary>Removes everything that belongs to the task. See <see cref="ITaskController.RemoveAsync"/>.</summary>
-    /// <param name="stop">Cancelled if the caller cancels the call or the controller is closed.</param>
+    /// <summary>Removes all of the task's resources. See <see cref="ITaskController.RemoveAsync"/>.</summary>
+    /// <param name="stop">Triggered when the caller cancels or the controller is disposed.</param>
     /// <returns>A task that completes when everything is removed.</returns>
     protected abstract Task OnRemoveAsync(CancellationToken stop);
 
@@ -125,7 +124,7 @@ public abstract class TaskControllerBase : ITaskController
         }
         catch (OperationCanceledException e) when (!stop.IsCancellationRequested && e.InnerException is not TimeoutException)
         {
-            // The work was cancelled, not this call. After a timeout, for example of an HTTP request, the agent repeats the call.
+            // The workload was canceled, not this call. Timeouts, such as from HTTP requests, are excluded so that the agent retries them.
             throw new TaskExitException("task: the work was cancelled", e);
         }
     }

@@ -3,19 +3,21 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>The kinds of errors of a task's controller.</summary>
+/// <summary>Classifies task controller errors.</summary>
 public enum TaskControllerErrorKind
 {
-    /// <summary>The task cannot run as specified, or its runtime failed permanently. A retry does not help.</summary>
+    /// <summary>The task cannot run as specified, or its runtime failed permanently. Retrying will not help.</summary>
     Fatal,
 
-    /// <summary>A temporary error. The agent repeats the call after <see cref="TaskStateMachine.RetryDelay"/>.</summary>
+    /// <summary>A transient error. The agent retries the call after <see cref="TaskStateMachine.RetryDelay"/>.</summary>
     Temporary,
 
-    /// <summary>Prepare: the task was already prepared. Treat this error as success.</summary>
+    /// <summary>The task was already prepared. Callers should treat this as success.</summary>
     AlreadyPrepared,
 
-    /// <summary>Start: the task was already started. It runs or has ended. Treat this error as success, then call wait.</summary>
+    /// <summary>
+    /// The task was already started and may have exited since. Callers should treat this as success and wait for the task.
+    /// </summary>
     AlreadyStarted,
 
     /// <summary>The controller is closed.</summary>

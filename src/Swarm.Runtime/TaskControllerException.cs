@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>The error of a call to a task's controller. <see cref="Kind"/> defines how the caller must react.</summary>
+/// <summary>The exception thrown when a task controller call fails. <see cref="Kind"/> tells the caller how to handle it.</summary>
 public sealed class TaskControllerException : Exception
 {
     /// <summary>Creates a fatal error with a default message.</summary>
@@ -12,18 +12,18 @@ public sealed class TaskControllerException : Exception
         : this(TaskControllerErrorKind.Fatal, "task failed") { }
 
     /// <summary>Creates a fatal error.</summary>
-    /// <param name="message">The error text in one line. It becomes the error of the task.</param>
+    /// <param name="message">A one-line message, reported as the task's error.</param>
     public TaskControllerException(string message)
         : this(TaskControllerErrorKind.Fatal, message) { }
 
-    /// <summary>Creates a fatal error with a cause.</summary>
-    /// <param name="message">The error text in one line. It becomes the error of the task.</param>
+    /// <summary>Creates a fatal error with an inner exception.</summary>
+    /// <param name="message">A one-line message, reported as the task's error.</param>
     public TaskControllerException(string message, Exception innerException)
         : this(TaskControllerErrorKind.Fatal, message, innerException) { }
 
-    /// <summary>Creates an error.</summary>
+    /// <summary>Creates an error of the specified kind.</summary>
     /// <param name="kind">The kind of error.</param>
-    /// <param name="message">The error text in one line. It becomes the error of the task.</param>
+    /// <param name="message">A one-line message, reported as the task's error.</param>
     /// <param name="innerException">The cause, or null.</param>
     public TaskControllerException(TaskControllerErrorKind kind, string message, Exception? innerException = null)
         : base(message, innerException) => Kind = kind;
@@ -31,17 +31,17 @@ public sealed class TaskControllerException : Exception
     /// <summary>The kind of error.</summary>
     public TaskControllerErrorKind Kind { get; }
 
-    /// <summary>Gets the reason that the status of the task reports to the managers, if the error is fatal.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the reason reported to the managers in the task status when the error is fatal.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public StatusReason Reason { get; init; }
 
-    /// <summary>Creates a fatal error with the sentence of a reason.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Creates a fatal error with the standard message for a status reason.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static TaskControllerException Create(StatusReason reason) => new(StatusText.Describe(reason)) { Reason = reason };
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static TaskControllerException Closed(string taskId) =>
         new(TaskControllerErrorKind.Closed, $"the controller of task {taskId} is closed");

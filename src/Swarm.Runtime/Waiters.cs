@@ -4,13 +4,13 @@ using System.ComponentModel;
 namespace Swarm.Runtime.Internal;
 
 /// <summary>
-/// Wakes and cancels callers that wait for a change. Each caller has its own signal, because <c>Task.WaitAsync</c> on a shared signal would
-/// continue on another thread, also in a simulation.
+/// Helpers for waking and canceling waiters. Each waiter has a separate completion source, because <c>Task.WaitAsync</c> on a shared one
+/// would resume on another thread, even under simulation.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Waiters
 {
-    /// <summary>Wakes all waiters and removes them. Call it outside of the lock that protects the list.</summary>
+    /// <summary>Wakes and removes all waiters. Do not call it while holding the list's lock.</summary>
     public static void WakeAll(this List<TaskCompletionSource> waiters, Lock gate)
     {
         TaskCompletionSource[] all;
@@ -23,7 +23,7 @@ public static class Waiters
         Array.ForEach(all, static waiter => waiter.TrySetResult());
     }
 
-    /// <summary>Cancels a waiter together with a token, until the result is disposed.</summary>
+    /// <summary>Cancels a waiter when the token is canceled. Dispose the result to unregister.</summary>
     public static CancellationTokenRegistration CancelWith(this TaskCompletionSource waiter, CancellationToken cancellationToken) =>
         cancellationToken.UnsafeRegister(static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), waiter);
 }

@@ -7,20 +7,20 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Finds the node that has the local volumes of one task. Not thread-safe.</summary>
-/// <remarks>This is no plugin, because plugins decide for all slots of a service at once.</remarks>
+/// <summary>Finds the node that holds a task's local volumes. This type is not thread-safe.</summary>
+/// <remarks>This cannot be a plugin, because a plugin makes one decision for all of a service's slots.</remarks>
 internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementContext context)
 {
-    /// <summary>The name that takes the place of a plugin in a <see cref="FailureCount"/>.</summary>
+    /// <summary>The pseudo-plugin name used in a <see cref="FailureCount"/>.</summary>
     public const string Name = "local-volumes";
 
     private readonly ClusterTask _task = context.Task;
     private readonly string _service = context.Task.ServiceAnnotations?.Name ?? "";
 
-    /// <summary>Selects the node.</summary>
-    /// <param name="isAvoided">Gets whether a node is not worth a preference, because tasks fail there.</param>
-    /// <param name="failure">The reason why the task must wait. Null if it can start.</param>
-    /// <returns>A suitable node with the data. Null if the task must wait, or can start on any node.</returns>
+    /// <summary>Selects the node that the task requires or prefers because of its data.</summary>
+    /// <param name="isAvoided">Returns true for nodes that should not be preferred because tasks have been failing there.</param>
+    /// <param name="failure">Why the task must wait, or null if it can start.</param>
+    /// <returns>A suitable node that holds the data, or null if the task must wait or can start anywhere.</returns>
     public NodeInfo? Select(Func<NodeInfo, bool> isAvoided, out PlacementFailure? failure)
     {
         failure = null;
@@ -36,7 +36,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             bool mustStay = LocalVolumes.MustStay(service, source);
             if (FindLocation(service, source) is not { } location)
             {
-                // Replicas that share a name must not all go to the node of the first one.
+                // Replicas that share a volume name must not all follow the first replica to its node.
                 bool isOwnVolume = LocalVolumes.HasOneReplica(service) || source.Contains(".Task.Slot", StringComparison.Ordinal);
                 preferred ??= isOwnVolume ? FindExistingVolume(source) : null;
                 continue;
@@ -82,7 +82,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
     private DataLocation? FindLocation(ServiceSpec service, string source) =>
         DataLocationRecords.Read(context.Get<Resource>(DataLocationRecords.GetId(service, _task, source)));
 
-    // The volume is older than the service, or another service uses it, or a user has copied it.
+    // Finds a volume with no location record: one that predates the service, is used by another service or was copied manually.
     private NodeInfo? FindExistingVolume(string source) =>
         nodes.Nodes.FirstOrDefault(n => EngineVolumes.Has(n.Node, LocalVolumes.GetName(source, _task, n.Node)) == true && Accepts(n));
 
@@ -108,7 +108,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
     {
         string name = ForeignText.Clean(node?.Node.Description?.Hostname ?? location.Hostname);
 
-        // The node is first, because "docker service ps" shows only 30 characters.
+        // Name the node early, because "docker service ps" truncates the message to 30 characters.
         string data = $"its data is on {name} (volume {location.Volume})";
         if (node is null)
         {
@@ -136,7 +136,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             return Wait($"{data}, but another volume of the task is on another node");
         }
 
-        // Two databases on one volume would damage it.
+        // Wait for the previous task, since two database instances on one volume would corrupt it.
         if (nodes.GetTasksWithVolumes(node).Any(other => IsStoppingPredecessor(other, location.Source)))
         {
             return Wait($"{data}, where the previous task still stops", PlacementReason.VolumeNotAvailable);
@@ -170,7 +170,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             return other.DesiredState > TaskState.Complete && other.Slot == _task.Slot;
         }
 
-        // The service has a new name.
+        // The predecessor may belong to the same service under its old name.
         return LocalVolumes.IsShareable(source)
             && LocalVolumes.GetSources(other.Spec).Contains(source)
             && (other.Slot == _task.Slot || !LocalVolumes.HasTemplate(source))

@@ -5,14 +5,14 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The task that needs a node, and the stored objects that a plugin can read. Not thread-safe.</summary>
-/// <remarks>Valid during the call of the plugin. Never modify the task or the objects.</remarks>
+/// <summary>Gives a plugin access to the task being placed and to stored objects. This type is not thread-safe.</summary>
+/// <remarks>Valid only for the duration of the plugin call. Do not modify the task or the objects.</remarks>
 public sealed class PlacementContext
 {
     private readonly IObjectReader? _objects;
 
     /// <summary>Creates a context, for example to test a plugin.</summary>
-    /// <param name="objects">Reads the stored objects. Null means that there are none.</param>
+    /// <param name="objects">The reader for stored objects, or null if there are none.</param>
     public PlacementContext(ClusterTask task, IObjectReader? objects = null)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -21,10 +21,10 @@ public sealed class PlacementContext
         Requirements = new TaskRequirements(task);
     }
 
-    /// <summary>Gets the task. It represents all tasks of its service version, so do not use its id and its slot.</summary>
+    /// <summary>Gets the task. It stands in for every task of its service version, so do not rely on its ID or slot.</summary>
     public ClusterTask Task { get; }
 
-    /// <summary>The requirements that the filters of this package check.</summary>
+    /// <summary>Gets the requirements checked by the built-in filters.</summary>
     internal TaskRequirements Requirements { get; }
 
     internal IEnumerable<Service> Services => _objects?.GetServices() ?? [];
@@ -34,21 +34,21 @@ public sealed class PlacementContext
 
     private bool IsIsolated { get; init; }
 
-    /// <summary>Gets a label of the task's service, as it was when the task was created.</summary>
+    /// <summary>Gets a service label as of the time the task was created.</summary>
     /// <param name="name">The name of the label.</param>
-    /// <returns>The value. Null if the service does not have the label.</returns>
+    /// <returns>The value, or null if the label is not set.</returns>
     public string? GetServiceLabel(string name) =>
         Task.ServiceAnnotations is { } annotations && annotations.Labels.TryGetValue(name, out string? value) ? value : null;
 
-    /// <summary>Gets the stored object with an id.</summary>
-    /// <typeparam name="T">The kind of object. A filter that reads it also needs a <see cref="QueueingHint"/> for this kind.</typeparam>
+    /// <summary>Gets a stored object by ID.</summary>
+    /// <typeparam name="T">The object type. A filter that reads this type also needs a <see cref="QueueingHint"/> for it.</typeparam>
     /// <returns>The object, or null if it does not exist.</returns>
     public T? Get<T>(string id)
         where T : class, IStoreObject => Share(_objects?.Get<T>(id));
 
-    /// <summary>Gets the stored object with a name.</summary>
-    /// <typeparam name="T">The kind of object. A filter that reads it also needs a <see cref="QueueingHint"/> for this kind.</typeparam>
-    /// <param name="name">The name, in any case.</param>
+    /// <summary>Gets a stored object by name.</summary>
+    /// <typeparam name="T">The object type. A filter that reads this type also needs a <see cref="QueueingHint"/> for it.</typeparam>
+    /// <param name="name">The case-insensitive name.</param>
     /// <returns>The object, or null if it does not exist.</returns>
     public T? GetByName<T>(string name)
         where T : class, IStoreObject => Share(_objects?.GetByName<T>(name));

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The decision about one task: its node, or the reason why no node is suitable. Immutable.</summary>
+/// <summary>The immutable result of placing a task: either the selected node or the reason none is suitable.</summary>
 public sealed class PlacementDecision
 {
     private PlacementDecision(
@@ -28,30 +28,30 @@ public sealed class PlacementDecision
     /// <summary>Gets the task at the time of the decision.</summary>
     public ClusterTask Task { get; }
 
-    /// <summary>Gets the id of the node. Empty if no node is suitable (see <see cref="Failure"/>).</summary>
+    /// <summary>Gets the selected node's ID, or an empty string if no node is suitable (see <see cref="Failure"/>).</summary>
     public string NodeId { get; }
 
-    /// <summary>Gets the reservations of the task: its generic resources, and the things that other plugins selected for it.</summary>
+    /// <summary>Gets the generic resources reserved for the task, including those selected by custom plugins.</summary>
     public IReadOnlyList<GenericResource> Reservations { get; }
 
     /// <summary>Gets the cluster volumes that the task uses on the node.</summary>
     public IReadOnlyList<VolumeAttachment> Volumes { get; }
 
-    /// <summary>Gets the reason why no node is suitable. Null if there is a node.</summary>
+    /// <summary>Gets the reason no node is suitable, or null if one was selected.</summary>
     public PlacementFailure? Failure { get; }
 
     /// <summary>
-    /// Writes the decision to a copy of the task. The task is then ASSIGNED to its node with its resources. If no node is suitable, the
-    /// task stays pending, and <c>status.err</c> has the reason.
+    /// Applies the decision to a copy of the task, marking it ASSIGNED with its node and resources. If no node is suitable, the copy stays
+    /// pending, with the reason in <c>status.err</c>.
     /// </summary>
-    /// <param name="now">The time for the status.</param>
-    /// <returns>The copy. <see cref="Task"/> does not change.</returns>
+    /// <param name="now">The status timestamp.</param>
+    /// <returns>The updated copy. <see cref="Task"/> is not modified.</returns>
     public ClusterTask Apply(Timestamp now) => Apply(Task, now);
 
-    /// <summary>Writes the decision to a copy of a newer version of the task, like <see cref="Apply(Timestamp)"/>.</summary>
+    /// <summary>Like <see cref="Apply(Timestamp)"/>, but applies the decision to a newer version of the task.</summary>
     /// <param name="task">The stored version of the task.</param>
-    /// <param name="now">The time for the status.</param>
-    /// <returns>The copy. <paramref name="task"/> does not change.</returns>
+    /// <param name="now">The status timestamp.</param>
+    /// <returns>The updated copy. <paramref name="task"/> is not modified.</returns>
     public ClusterTask Apply(ClusterTask task, Timestamp now)
     {
         ArgumentNullException.ThrowIfNull(task);

@@ -4,33 +4,35 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Options for placement. The defaults are the same as in SwarmKit.</summary>
+/// <summary>Options for task placement. The defaults match SwarmKit's.</summary>
 public sealed class PlacementOptions
 {
     /// <summary>
-    /// Gets or sets the number of recent failures of a service version after which a node is avoided. At least 1; default 5.
+    /// Gets or sets how many recent failures of a service version cause a node to be avoided. Must be at least 1. The default is 5.
     /// </summary>
     public int FailureThreshold { get; set; } = 5;
 
-    /// <summary>Gets or sets how long a failure is recent. More than zero; default 5 minutes.</summary>
+    /// <summary>Gets or sets how long a failure counts against a node. Must be positive. The default is 5 minutes.</summary>
     public TimeSpan FailureWindow { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Gets or sets the maximum number of remembered failures. The oldest are removed first. At least 1; default 10,000.</summary>
+    /// <summary>
+    /// Gets or sets how many failures are retained before the oldest are evicted. Must be at least 1. The default is 10,000.
+    /// </summary>
     public int MaxRememberedFailures { get; set; } = 10_000;
 
     /// <summary>
-    /// Gets or sets how many groups of pending tasks get a new explanation in one run, if nodes changed but cannot help. At least 1;
-    /// default 16.
+    /// Gets or sets how many task groups have their pending reason refreshed per run, after node changes that did not unblock them. Must be
+    /// at least 1. The default is 16.
     /// </summary>
     public int RefreshesPerRun { get; set; } = 16;
 
     /// <summary>
-    /// Gets or sets the maximum number of nodes that are compared by their scores for one task. They are the first suitable nodes in the
-    /// order of the strategy. At least 1; default 32.
+    /// Gets or sets the maximum number of suitable nodes to score for each task, taken in strategy order. Must be at least 1. The default
+    /// is 32.
     /// </summary>
     public int MaxScoredNodes { get; set; } = 32;
 
-    /// <summary>Gets or sets the plugins, in the order in which they run. Default: <see cref="PlacementPlugins.Default"/>.</summary>
+    /// <summary>Gets or sets the plugins, in execution order. The default is <see cref="PlacementPlugins.Default"/>.</summary>
     public IReadOnlyList<IPlacementPlugin> Plugins { get; set; } = PlacementPlugins.Default;
 
     /// <summary>
@@ -43,9 +45,9 @@ public sealed class PlacementOptions
     /// </remarks>
     public Action<string, ClusterTask, Exception>? OnPluginError { get; set; }
 
-    /// <summary>Creates a copy with more plugins.</summary>
-    /// <param name="plugins">The plugins. They run after the existing plugins.</param>
-    /// <returns>The copy. These options do not change.</returns>
+    /// <summary>Creates a copy of these options with additional plugins.</summary>
+    /// <param name="plugins">The plugins to run after the existing ones.</param>
+    /// <returns>The copy. This instance is not modified.</returns>
     public PlacementOptions WithPlugins(IEnumerable<IPlacementPlugin> plugins)
     {
         ArgumentNullException.ThrowIfNull(plugins);
@@ -54,9 +56,9 @@ public sealed class PlacementOptions
         return copy;
     }
 
-    /// <summary>Checks the values of all options.</summary>
-    /// <exception cref="ArgumentException">A value is out of its range, or a plugin has an invalid name or weight.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">A value is out of range, or a plugin has an invalid name or weight.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {

@@ -3,15 +3,14 @@ using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The placement plugins of this package.</summary>
+/// <summary>The built-in placement plugins.</summary>
 public static class PlacementPlugins
 {
     /// <summary>
-    /// Gets all plugins of this package, in the order in which they run: resources, runtimes and drivers, constraints, platform, host
-    /// ports, replicas per node, networks, cluster volumes, and the strategies spread and binpack. Readiness is not included, because it is
-    /// always checked first.
+    /// Gets the built-in plugins in execution order: resources, runtimes and drivers, constraints, platform, host ports, replicas per node,
+    /// networks, cluster volumes, and the spread and binpack strategies. Readiness is not listed, because it is always checked first.
     /// </summary>
-    /// <value>You can use the same instances in several schedulers, and from several threads.</value>
+    /// <value>The instances can be shared across schedulers and threads.</value>
     public static IReadOnlyList<IPlacementPlugin> Default { get; } =
     [
         new ResourceFilter(),

@@ -10,15 +10,15 @@ using Swarm.Scheduler.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// The complete scheduler, as a deterministic state machine. Report all changes of nodes and tasks, then call <see cref="Run"/>.
+/// The scheduler, implemented as a deterministic state machine. Report every node and task change, then call <see cref="Run"/>.
 /// </summary>
 /// <remarks>
-/// <see cref="Run"/> returns decisions for the pending tasks. A rejected task is tried again only after a change that can help it. To
-/// rebuild the queue, report all nodes first, then all tasks. Not thread-safe.
+/// <see cref="Run"/> produces decisions for the pending tasks. A rejected task is retried only after a change that could unblock it. To
+/// rebuild the queue, report all nodes and then all tasks. This type is not thread-safe.
 /// </remarks>
 public sealed class PlacementQueue
 {
-    // A new explanation checks all nodes. With more nodes, it waits for a delay, so that its cost per second stays the same.
+    // Refreshing a pending reason checks every node. Above this size, refreshes are throttled to keep their cost per second constant.
     private const int MaxNodesWithoutDelay = 100;
     private static readonly TimeSpan RefreshDelayPerNode = TimeSpan.FromMicroseconds(200);
 
@@ -28,14 +28,14 @@ public sealed class PlacementQueue
     private readonly PriorityHolds _holds;
     private readonly SortedDictionary<string, NodeChangeKinds> _changed = new(StringComparer.Ordinal);
 
-    // In the current run, only these nodes can be suitable for a group.
+    // For the current run, the only nodes worth rechecking for each group.
     private readonly Dictionary<TaskGroup, List<NodeInfo>> _onlyNodes = [];
     private int _refreshesLeft;
     private bool _hasDataChanged;
 
     /// <summary>Creates an empty queue.</summary>
-    /// <param name="options">The options, with the plugins. Null means the defaults.</param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <param name="options">The options and plugins, or null to use the defaults.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public PlacementQueue(PlacementOptions? options = null)
     {
         _options = options ?? new PlacementOptions();
@@ -44,30 +44,32 @@ public sealed class PlacementQueue
         _holds = new PriorityHolds(_placer, _pending);
     }
 
-    /// <summary>Gets the nodes and their free resources. Do not modify this set: report changes to the queue.</summary>
+    /// <summary>Gets the nodes and their free resources. Report changes to the queue instead of modifying this set.</summary>
     public NodeSet Nodes { get; }
 
-    /// <summary>Gets the number of tasks that wait for a node, or for the confirmation of their preassigned node.</summary>
+    /// <summary>Gets the number of tasks waiting for a node or for their preassigned node to be confirmed.</summary>
     public int PendingTasks => _pending.TaskCount;
 
-    /// <summary>Gets or sets the reader of the stored objects that plugins need.</summary>
-    /// <value>Default null: there are no objects.</value>
+    /// <summary>Gets or sets the reader that gives plugins access to stored objects.</summary>
+    /// <value>The reader, or null (the default) if there are no objects.</value>
     public IObjectReader? Objects
     {
         get => _placer.Objects;
         set => _placer.Objects = value;
     }
 
-    /// <summary>Gets the time from which <see cref="Run"/> updates the old explanations. Null if no update is delayed.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets the earliest time at which <see cref="Run"/> will refresh stale pending reasons, or null if no refresh is deferred.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public DateTimeOffset? NextRefresh { get; private set; }
 
     private bool DelaysRefresh => Nodes.Count > MaxNodesWithoutDelay;
 
     /// <summary>Gets the reason why a task is pending.</summary>
-    /// <param name="taskId">The id of the task.</param>
-    /// <returns>The reason. Null if the task is not pending or was not tried yet.</returns>
+    /// <param name="taskId">The task ID.</param>
+    /// <returns>The reason, or null if the task is not pending or has not been evaluated yet.</returns>
     public PlacementFailure? ReasonFor(string taskId) => _pending.GroupOf(taskId)?.Failure;
 
     /// <summary>Reports a new or changed node.</summary>
@@ -83,7 +85,7 @@ public sealed class PlacementQueue
     }
 
     /// <summary>Reports that a node was removed.</summary>
-    /// <param name="nodeId">The id of the node.</param>
+    /// <param name="nodeId">The node ID.</param>
     public void NodeRemoved(string nodeId)
     {
         if (Nodes.RemoveNode(nodeId))
@@ -101,11 +103,11 @@ public sealed class PlacementQueue
     }
 
     /// <summary>
-    /// Reports a new or changed task. The queue schedules the task if it is PENDING and its desired state is not above COMPLETE. The task
-    /// uses resources of its node from ASSIGNED until its work has ended.
+    /// Reports a new or changed task. The task is queued if it is PENDING and its desired state is not past COMPLETE. It holds node
+    /// resources from ASSIGNED until it has stopped.
     /// </summary>
     /// <param name="task">The new version of the task.</param>
-    /// <param name="now">The current time. It is also the time of a failure that has no time.</param>
+    /// <param name="now">The current time, also used for failures that have no timestamp.</param>
     public void TaskChanged(ClusterTask task, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -125,24 +127,21 @@ public sealed class PlacementQueue
     public void VolumeChanged(Volume volume) => Nodes.AddOrUpdateVolume(volume);
 
     /// <summary>Reports that a cluster volume was removed.</summary>
-    /// <param name="volumeId">The id of the volume.</param>
+    /// <param name="volumeId">The volume ID.</param>
     public void VolumeRemoved(string volumeId) => Nodes.RemoveVolume(volumeId);
 
     /// <summary>Reports that a task was removed.</summary>
-    /// <param name="taskId">The id of the task.</param>
+    /// <param name="taskId">The task ID.</param>
     public void TaskRemoved(string taskId)
     {
         AddChange(Nodes.RemoveTask(taskId));
         _pending.Remove(taskId);
     }
 
-    /// <summary>
-    /// Reports a change of any object to the queueing hints of the plugins. If the object is a node or a task, report it with the other
-    /// methods first.
-    /// </summary>
-    /// <remarks>If a hint throws an exception, the caller receives it after all waiting tasks were checked.</remarks>
-    /// <param name="old">The object before the change. Null if it is new.</param>
-    /// <param name="now">The object after the change. Null if it was removed.</param>
+    /// <summary>Passes an object change to the plugins' queueing hints. For a node or task, call the type-specific method first.</summary>
+    /// <remarks>If a hint throws, the exception is rethrown after all waiting tasks have been checked.</remarks>
+    /// <param name="old">The object before the change, or null if it was created.</param>
+    /// <param name="now">The object after the change, or null if it was removed.</param>
     public void ObjectChanged(IStoreObject? old, IStoreObject? now)
     {
         _hasDataChanged |= _pending.Waiting.Count > 0 && CanFreeData(old, now);
@@ -154,35 +153,35 @@ public sealed class PlacementQueue
     }
 
     /// <summary>
-    /// Schedules the tasks that are due. Services with a higher priority are first (<see cref="PlacementLabels.Priority"/>). If the
-    /// priorities are equal, tasks with a preassigned node are first, then older tasks. A task that is waiting for running tasks to finish
-    /// holds the room it needs on one node against lower priorities.
+    /// Schedules the tasks that are due, highest <see cref="PlacementLabels.Priority"/> first. Within a priority, preassigned tasks go
+    /// first, followed by the oldest. A task that is waiting for others to finish holds capacity on one node, so that lower-priority tasks
+    /// cannot take it.
     /// </summary>
     /// <remarks>
-    /// With more than 100 nodes, a later run updates the reasons of waiting tasks after a node has changed. The delay is 1 s for each 5,000
-    /// nodes. A suitable node gets its tasks without a delay.
+    /// In clusters of more than 100 nodes, refreshing pending reasons after a node change is deferred by 1 second per 5,000 nodes.
+    /// Placement itself is not delayed.
     /// </remarks>
     /// <param name="commit">
-    /// Receives each decision: a node, or a new reason why no node is suitable. It can report its changes to the queue immediately or
-    /// later. It must not call <see cref="Run"/>.
+    /// Called with each placement or new pending reason. It may report the resulting changes to the queue immediately or later, but must
+    /// not call <see cref="Run"/>.
     /// </param>
     /// <param name="trySkip">
-    /// Receives an exception, and a task of the group that caused it. If it returns true, the queue skips this group until its tasks
-    /// change, and continues with the other groups. If it is null or returns false, the exception reaches the caller.
+    /// Called with a task and the exception when scheduling its group throws. Return true to skip that group until its tasks change. If the
+    /// callback is null or returns false, the exception propagates.
     /// </param>
-    /// <returns>True if work is left: <paramref name="commit"/> stopped the run, or more explanations must be updated.</returns>
+    /// <returns>True if work remains, because <paramref name="commit"/> stopped the run or more pending reasons need refreshing.</returns>
     public bool Run(DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip = null)
     {
         ArgumentNullException.ThrowIfNull(commit);
         if (Nodes.Networks.TakeFreedNetworks())
         {
-            // The next task of such a network can run on any kind of node, not only on the nodes that changed.
+            // An emptied network is open to any kind of node again, so recheck all nodes, not just the changed ones.
             RetryRejectedBy(NetworkReachFilter.PluginName);
         }
 
         if (Nodes.Volumes.TakeFreedVolumes())
         {
-            // Another node can use the volume now.
+            // A released volume may now be usable on a different node.
             RetryRejectedBy(ClusterVolumeFilter.PluginName);
         }
 
@@ -207,19 +206,19 @@ public sealed class PlacementQueue
         return Refresh(now, commit, trySkip);
     }
 
-    /// <summary>Updates old explanations. Returns true if the next run must continue.</summary>
+    /// <summary>Refreshes stale pending reasons. Returns true if another run is needed.</summary>
     private bool Refresh(DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip)
     {
         if (!DelaysRefresh || now >= NextRefresh)
         {
-            // The count ends the updates, also if nodes change before each run.
+            // Bound the pass so that it finishes even if nodes change before every run.
             _refreshesLeft = _pending.Waiting.Count;
             NextRefresh = null;
         }
 
         for (int i = 0; i < _options.RefreshesPerRun && _refreshesLeft > 0 && _pending.Waiting.Outdated is { } group; i++, _refreshesLeft--)
         {
-            // Groups that a released hold made due must go before any lower priority.
+            // Groups unblocked by a released hold must be scheduled before any lower-priority group.
             if (!RunOrSkip(group, now, commit, trySkip) || _pending.FirstDue is not null)
             {
                 return true;
@@ -242,7 +241,7 @@ public sealed class PlacementQueue
         return false;
     }
 
-    // The changes that DataAffinity reads, apart from those of nodes.
+    // Matches the non-node changes that can affect DataAffinity.
     private static bool CanFreeData(IStoreObject? old, IStoreObject? now) =>
         old switch
         {
@@ -265,7 +264,7 @@ public sealed class PlacementQueue
         }
     }
 
-    // A separate method, because it runs rarely. Otherwise each call of ObjectChanged would allocate memory for the lambda.
+    // Kept separate so that ObjectChanged does not allocate a closure on every call for this rare path.
     private void FindHelpedGroups(IEnumerable<(IFilterPlugin Plugin, QueueingHint Hint)> hints, IStoreObject? old, IStoreObject? now)
     {
         bool CanHelp(TaskGroup group) => hints.Any(h => _placer.Plugins.CanHelp(h.Plugin, h.Hint, group, old, now));
@@ -296,10 +295,10 @@ public sealed class PlacementQueue
         }
     }
 
-    /// <summary>Finds the waiting groups that the changed nodes can help. These groups are due.</summary>
+    /// <summary>Finds the waiting groups that node changes may have unblocked, and marks them as due.</summary>
     /// <remarks>
-    /// A change can help a task with a preassigned node if it is a change of this node. It can help other tasks if it affects a filter that
-    /// rejected them, and if the node is now suitable.
+    /// A preassigned task is retried after any change to its node. Other tasks are retried if the change affects a filter that rejected
+    /// them and the node is now suitable.
     /// </remarks>
     private void FindHelpedGroups(Func<ClusterTask, Exception, bool>? trySkip)
     {
@@ -311,7 +310,7 @@ public sealed class PlacementQueue
         List<TaskGroup> helped = [.. _changed.Keys.SelectMany(id => _pending.Waiting.WaitingFor(id))];
         List<TaskGroup> skipped = [];
 
-        // An old explanation does not list all filters that reject nodes now.
+        // A stale pending reason may not list every filter that currently rejects the group.
         bool canAllHelp = DelaysRefresh && _pending.Waiting.Outdated is not null;
         foreach ((NodeChangeKinds remedies, LinkedList<TaskGroup> groups) in _pending.Waiting.ByRemedies)
         {
@@ -328,7 +327,7 @@ public sealed class PlacementQueue
                     {
                         helped.Add(group);
 
-                        // Preferences compare the tasks on all nodes, unless there is no choice.
+                        // Spread preferences need task counts from every node, unless there is only one candidate.
                         if (DelaysRefresh && (nodes.Count == 1 || PreferenceTree.LabelsOf(group.First!).Count == 0))
                         {
                             _onlyNodes[group] = nodes;
@@ -392,7 +391,7 @@ public sealed class PlacementQueue
         }
     }
 
-    /// <summary>Schedules one group. Returns false if the next run must continue with this group.</summary>
+    /// <summary>Schedules one group. Returns false if the next run must resume it.</summary>
     private bool RunGroup(TaskGroup group, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
     {
         bool stopped = false;

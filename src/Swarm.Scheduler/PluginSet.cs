@@ -7,13 +7,13 @@ using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The placement plugins of a scheduler, sorted by what they do. Immutable.</summary>
+/// <summary>An immutable set of placement plugins, grouped by role.</summary>
 internal sealed class PluginSet
 {
     private const int Described = 1;
     private const int MaxReasonLength = 500;
 
-    // The rejection reason of a filter that threw. It is never displayed.
+    // Sentinel rejection reason for a filter that threw. Never displayed.
     private const string Threw = "\0";
 
     private readonly Action<string, ClusterTask, Exception>? _onError;
@@ -33,7 +33,7 @@ internal sealed class PluginSet
         _spreadScores = [.. plugins.OfType<IScorePlugin>().Where(static p => p is not BinPackPlugin)];
         if (Array.TrueForAll(_spreadScores, static p => p is SpreadScorePlugin))
         {
-            // The nodes already have the order of these scores.
+            // Skip scoring, since candidates already arrive in spread order.
             _spreadScores = [];
         }
 
@@ -43,14 +43,14 @@ internal sealed class PluginSet
         FiltersConstraints = Array.Exists(_filters, static f => f is ConstraintFilter);
     }
 
-    /// <summary>Whether all nodes must meet the constraints of their tasks.</summary>
+    /// <summary>Gets whether placement constraints are enforced.</summary>
     public bool FiltersConstraints { get; }
 
-    /// <summary>The hints about objects other than nodes, with their plugin, by the type of the object.</summary>
+    /// <summary>Gets the hints for non-node objects and their plugins, keyed by object type.</summary>
     public ILookup<Type, (IFilterPlugin Plugin, QueueingHint Hint)> ObjectHints { get; }
 
     /// <summary>Finds the first filter that rejects a node.</summary>
-    /// <returns>The reason. Null if all filters accept the node.</returns>
+    /// <returns>The rejection reason, or null if the node passes all filters.</returns>
     public string? Filter(PlacementContext context, NodeInfo node, out int filter)
     {
         filter = 0;
@@ -87,10 +87,10 @@ internal sealed class PluginSet
         return isUnknown ? "" : null;
     }
 
-    /// <summary>Gets the plugins that rate the nodes. Empty if the first node in the order of the strategy is the best.</summary>
+    /// <summary>Gets the score plugins, or an empty array if strategy order alone determines the best node.</summary>
     public IScorePlugin[] ScoresFor(bool isBinPacked) => isBinPacked ? _binPackScores : _spreadScores;
 
-    /// <summary>Gets a plugin's unweighted score. A score is only a preference, so a contained error counts as 0.</summary>
+    /// <summary>Gets a plugin's unweighted score. A score is only a preference, so a handled exception counts as 0.</summary>
     public int Score(IScorePlugin plugin, PlacementContext context, NodeInfo node)
     {
         try
@@ -108,7 +108,7 @@ internal sealed class PluginSet
         }
     }
 
-    /// <summary>Evaluates a hint. A contained error counts as true, because a needless retry is harmless.</summary>
+    /// <summary>Evaluates a hint. A handled exception counts as true, because a needless retry is harmless.</summary>
     public bool CanHelp(IFilterPlugin plugin, QueueingHint hint, TaskGroup group, IStoreObject? old, IStoreObject? now)
     {
         try
@@ -200,7 +200,7 @@ internal sealed class PluginSet
         }
     }
 
-    // Returns false if the exception must reach the caller.
+    // Returns false if the exception should propagate.
     private bool TryReport(IPlacementPlugin plugin, ClusterTask task, Exception error)
     {
         if (!IsIsolated(plugin))
@@ -256,12 +256,12 @@ internal sealed class PluginSet
         };
 }
 
-/// <summary>Checks a list of placement plugins, so that a mistake in an application is found when it starts.</summary>
+/// <summary>Validates placement plugins so that configuration mistakes surface at startup.</summary>
 internal static class PluginRules
 {
     private const int MaxName = 63;
 
-    /// <summary>Gets the first error in a list of plugins. Null if there is none.</summary>
+    /// <summary>Returns the first validation error, or null if the plugins are valid.</summary>
     public static string? FindError(IReadOnlyList<IPlacementPlugin> plugins)
     {
         HashSet<string> names = ["ready", "described", PriorityFilter.PluginName];

@@ -6,8 +6,9 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// Keeps small low-priority tasks from starving a large one. Each waiting task holds room on the one node where it is likely to fit first,
-/// and <see cref="PriorityFilter"/> enforces the hold. Nothing is computed until a lower priority competes. Not thread-safe.
+/// Keeps small low-priority tasks from starving a large one. Each waiting task holds capacity on the node where it is likely to fit
+/// soonest, and <see cref="PriorityFilter"/> enforces the hold. Holds are computed only once a lower-priority task competes. This type is
+/// not thread-safe.
 /// </summary>
 internal sealed class PriorityHolds(TaskPlacer placer, PendingGroups pending)
 {
@@ -17,7 +18,7 @@ internal sealed class PriorityHolds(TaskPlacer placer, PendingGroups pending)
     private int _highestUnplanned = int.MinValue;
     private int _highestReleased = int.MinValue;
 
-    /// <summary>Selects nodes for the waiting groups that outrank a priority.</summary>
+    /// <summary>Places holds for all waiting groups above the given priority.</summary>
     public void PlanAbove(int priority, Func<ClusterTask, Exception, bool>? trySkip)
     {
         if (priority >= _highestUnplanned)

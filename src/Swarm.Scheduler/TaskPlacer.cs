@@ -5,14 +5,15 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Selects nodes for tasks with the placement plugins.</summary>
+/// <summary>Selects nodes for tasks by running the placement plugins.</summary>
 /// <remarks>
-/// Equal inputs have equal results. The only effect is that the <see cref="NodeSet"/> contains the placed tasks. Not thread-safe.
+/// Placement is deterministic, and its only side effect is adding the placed tasks to the <see cref="NodeSet"/>. This type is not
+/// thread-safe.
 /// </remarks>
 public sealed class TaskPlacer
 {
     /// <summary>Creates a placer.</summary>
-    /// <param name="nodes">The nodes. Their options contain the plugins.</param>
+    /// <param name="nodes">The node set, whose options supply the plugins.</param>
     public TaskPlacer(NodeSet nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -23,23 +24,19 @@ public sealed class TaskPlacer
     /// <summary>Gets the nodes.</summary>
     public NodeSet Nodes { get; }
 
-    /// <summary>Gets or sets the reader of the stored objects that plugins need.</summary>
-    /// <value>Default null: there are no objects.</value>
+    /// <summary>Gets or sets the reader that gives plugins access to stored objects.</summary>
+    /// <value>The reader, or null (the default) if there are no objects.</value>
     public IObjectReader? Objects { get; set; }
 
     internal PluginSet Plugins { get; }
 
-    /// <summary>Places tasks of one service version, one after the other. Each task gets the best node at that moment.</summary>
-    /// <param name="tasks">Tasks that differ only in their slots. They must not have a node.</param>
-    /// <param name="now">The current time. It decides which failures are recent.</param>
+    /// <summary>Places tasks of one service version in sequence, giving each the best node available at that point.</summary>
+    /// <param name="tasks">Unassigned tasks that differ only by slot.</param>
+    /// <param name="now">The current time, used to determine which failures are recent.</param>
     /// <param name="commit">
-    /// Receives each placement. If it accepts the placement, the task is added to <see cref="Nodes"/>, unless the callback has added it
-    /// already.
+    /// Called with each placement. An accepted task is added to <see cref="Nodes"/>, unless the callback has already added it.
     /// </param>
-    /// <returns>
-    /// The reason why a task got no node. The reason also applies to all tasks after it. Null if all tasks were placed, or if the callback
-    /// stopped.
-    /// </returns>
+    /// <returns>The reason the remaining tasks could not be placed, or null if all were placed or the callback stopped the run.</returns>
     public PlacementFailure? Place(IReadOnlyList<ClusterTask> tasks, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
     {
         ArgumentNullException.ThrowIfNull(tasks);
@@ -49,8 +46,8 @@ public sealed class TaskPlacer
     }
 
     /// <summary>Places tasks of one service version, and adds them to <see cref="Nodes"/>.</summary>
-    /// <param name="tasks">Tasks that differ only in their slots. They must not have a node.</param>
-    /// <param name="now">The current time. It decides which failures are recent.</param>
+    /// <param name="tasks">Unassigned tasks that differ only by slot.</param>
+    /// <param name="now">The current time, used to determine which failures are recent.</param>
     /// <returns>A decision for each task, in the same order.</returns>
     public IReadOnlyList<PlacementDecision> Place(IReadOnlyList<ClusterTask> tasks, DateTimeOffset now)
     {
@@ -70,10 +67,10 @@ public sealed class TaskPlacer
     }
 
     /// <summary>
-    /// Checks whether a task can run on its preassigned node. Tasks of global services have such a node. Does not change the nodes.
+    /// Checks whether a task, such as one from a global service, can run on its preassigned node. Does not modify the node set.
     /// </summary>
-    /// <param name="task">A task with a node.</param>
-    /// <returns>A decision with the same node, or with the reason why the node is not suitable.</returns>
+    /// <param name="task">A task with a preassigned node.</param>
+    /// <returns>A decision that either confirms the node or explains why it is unsuitable.</returns>
     public PlacementDecision Check(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -91,10 +88,10 @@ public sealed class TaskPlacer
     }
 
     /// <summary>Places tasks of one service version.</summary>
-    /// <param name="getNext">Gets the next task. Null if there is none. It is called after the previous task was committed.</param>
+    /// <param name="getNext">Returns the next task, or null when done. Called after the previous task has been committed.</param>
     /// <param name="commit">Receives each placement.</param>
-    /// <param name="only">The nodes to check, without placement preferences. Null means all nodes.</param>
-    /// <returns>The reason why the last task got no node, if all nodes were checked. Otherwise null.</returns>
+    /// <param name="only">Restricts placement to these nodes, ignoring placement preferences. Pass null to consider all nodes.</param>
+    /// <returns>The reason the last task could not be placed, if all nodes were checked; otherwise, null.</returns>
     internal PlacementFailure? Place(
         Func<ClusterTask?> getNext,
         DateTimeOffset now,
@@ -131,7 +128,7 @@ public sealed class TaskPlacer
         }
     }
 
-    /// <summary>Places a task that a user has allowed to move, without regard to its local volumes.</summary>
+    /// <summary>Places a task that the user has allowed to move, ignoring its local volumes.</summary>
     internal PlacementDecision PlaceWithoutData(ClusterTask task, DateTimeOffset now)
     {
         PlacementDecision? placed = null;

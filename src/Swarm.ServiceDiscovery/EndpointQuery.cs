@@ -3,22 +3,24 @@ using System.ComponentModel;
 
 namespace Swarm.ServiceDiscovery;
 
-/// <summary>Selects a service and one of its ports. Immutable.</summary>
-/// <param name="Service">The name of the service. Upper and lower case are equal.</param>
+/// <summary>An immutable query that identifies a service and one of its ports.</summary>
+/// <param name="Service">The case-insensitive service name.</param>
 /// <param name="Port">
-/// The name of a port, its number inside the task, or its published number. Default: null, which selects a port by <see cref="Schemes"/>,
-/// or else the first port of the service.
+/// A port name, target port number or published port number. If null (the default), the port is chosen by <see cref="Schemes"/>, falling
+/// back to the service's first port.
 /// </param>
 public sealed record EndpointQuery(string Service, string? Port = null)
 {
     /// <summary>
-    /// Gets the URI schemes that the caller supports, the best first. A port with the name of a scheme is preferred. For <c>https</c>, this
-    /// is also port 443. Only used without a <see cref="Port"/>. Default: none.
+    /// Gets the URI schemes that the caller supports, in order of preference. If <see cref="Port"/> is not set, a port named after a scheme
+    /// is preferred, as is port 443 for <c>https</c>. Empty by default.
     /// </summary>
     public IReadOnlyList<string> Schemes { get; init; } = [];
 
-    /// <summary>Gets whether a port on the node of a task has priority over the routing mesh, because the caller must select the task.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets whether to prefer a task's host port over the routing mesh, for callers that need to pick the task themselves.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool PrefersTasks { get; init; }
 }

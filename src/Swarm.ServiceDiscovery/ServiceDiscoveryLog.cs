@@ -4,8 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.ServiceDiscovery;
 
 /// <summary>
-/// All log messages of this package. Other programs can depend on the ids and names of these events. Add new events, but do not change
-/// existing ones.
+/// Log messages for this package. External tools may depend on the event IDs and names, so do not change existing events.
 /// </summary>
 internal static partial class ServiceDiscoveryLog
 {

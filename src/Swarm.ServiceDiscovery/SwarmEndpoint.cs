@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.ServiceDiscovery;
 
-/// <summary>An address at which a service responds. Immutable.</summary>
-/// <param name="Id">The id of the task. For a port that all nodes publish, the id of the node.</param>
-/// <param name="Host">An IP address, or the host name of a node.</param>
-/// <param name="Port">The port. 0 if the service does not define it: then use the default port of your protocol.</param>
-/// <param name="IsHttps">Whether the port has the name <c>https</c>, or is port 443 inside the task.</param>
+/// <summary>An immutable address at which a service can be reached.</summary>
+/// <param name="Id">The task ID, or the node ID if the port is published on all nodes.</param>
+/// <param name="Host">An IP address or a node's host name.</param>
+/// <param name="Port">The port, or 0 if the service does not define one, in which case use the protocol's default port.</param>
+/// <param name="IsHttps">Whether the port is named <c>https</c> or targets port 443 in the task.</param>
 public sealed record SwarmEndpoint(string Id, string Host, int Port, bool IsHttps = false);

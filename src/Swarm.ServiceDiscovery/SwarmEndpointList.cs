@@ -4,13 +4,13 @@ using Microsoft.Extensions.Primitives;
 
 namespace Swarm.ServiceDiscovery;
 
-/// <summary>The endpoints of a service at one time. Immutable.</summary>
-/// <param name="Endpoints">The endpoints, ordered by id.</param>
-/// <param name="ChangeToken">Reports once that the endpoints may have changed. Then find them again.</param>
+/// <summary>An immutable snapshot of a service's endpoints.</summary>
+/// <param name="Endpoints">The endpoints, ordered by ID.</param>
+/// <param name="ChangeToken">A token that fires once when the endpoints may have changed and should be resolved again.</param>
 public sealed record SwarmEndpointList(IReadOnlyList<SwarmEndpoint> Endpoints, IChangeToken ChangeToken)
 {
-    /// <summary>Gets whether the endpoints are balancers of nodes, and not tasks.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether the endpoints are node load balancers rather than individual tasks.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsBalanced { get; init; }
 }

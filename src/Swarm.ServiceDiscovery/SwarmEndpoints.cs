@@ -8,7 +8,7 @@ using Swarm.ServiceDiscovery.Selection;
 namespace Swarm.ServiceDiscovery;
 
 /// <summary>
-/// Finds the endpoints of services, and follows their changes without polling. The first call starts the work. Thread-safe.
+/// Resolves service endpoints and watches them for changes without polling. Watching starts on first use. This type is thread-safe.
 /// </summary>
 public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
 {
@@ -23,11 +23,13 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
     private Task _work = Task.CompletedTask;
     private Task? _started;
 
-    /// <summary>Creates the service.</summary>
-    /// <param name="client">Calls the managers. A read-only client is sufficient. The caller disposes it after this object.</param>
-    /// <param name="options">The options. Default: all default values.</param>
-    /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <summary>Creates an endpoint resolver.</summary>
+    /// <param name="client">
+    /// The client used to query the managers. Read-only access is sufficient. The caller must dispose it after disposing this instance.
+    /// </param>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <param name="time">The time provider, or null to use the system clock.</param>
+    /// <param name="logger">The logger, or null to disable logging.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public SwarmEndpoints(
         SwarmClient client,
@@ -46,7 +48,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         _follower = new EndpointFollower(client, Apply, _time, _logger);
     }
 
-    /// <summary>Gets a client that this object disposes.</summary>
+    /// <summary>Gets the client to dispose along with this instance, if any.</summary>
     internal SwarmClient? OwnedClient { get; init; }
 
     /// <inheritdoc/>
@@ -61,7 +63,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
             IReadOnlyList<SwarmEndpoint> endpoints = _tables.Find(query, out string? serviceId);
             found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId)) { IsBalanced = _tables.AreBalancers(endpoints) };
 
-            // Incomplete tables would give a wrong reason.
+            // Diagnose missing endpoints only after the tables have loaded, or the logged reason could be wrong.
             problem =
                 serviceId is not null && _follower.Loaded.IsCompleted ? _tables.TakeProblem(serviceId, query, endpoints.Count > 0) : null;
         }
@@ -84,8 +86,8 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         }
     }
 
-    /// <summary>Stops to follow the cluster.</summary>
-    /// <returns>Completes when no call is in progress.</returns>
+    /// <summary>Stops watching the cluster.</summary>
+    /// <returns>A task that completes when in-flight calls have finished.</returns>
     public async ValueTask DisposeAsync()
     {
         Task work;
@@ -114,7 +116,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         return started.IsCompleted ? Task.CompletedTask : started.WaitAsync(cancellationToken);
     }
 
-    // The work must not inherit the context of the first caller, for example its trace.
+    // Don't flow the first caller's execution context, such as its trace, into the background task.
     private Task Start()
     {
         if (ExecutionContext.IsFlowSuppressed())
@@ -143,7 +145,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
 
         foreach (CancellationTokenSource source in changed)
         {
-            // The code that waits for the change runs on other threads, so it cannot delay the next change.
+            // Run the callbacks on other threads so that they can't delay the next change.
             _ = source.CancelAsync();
         }
     }

@@ -1,25 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.ServiceDiscovery;
 
-/// <summary>Options for <see cref="SwarmEndpoints"/>. They are validated when it is created. Do not change them after that.</summary>
+/// <summary>Options for <see cref="SwarmEndpoints"/>. They are validated on construction and must not be modified afterward.</summary>
 public sealed class SwarmEndpointsOptions
 {
     /// <summary>
-    /// Gets or sets the path of a client file, with which <c>AddSwarmEndpoints</c> connects to the cluster. Create it with
+    /// Gets or sets the path to the client file that <c>AddSwarmEndpoints</c> uses to connect to the cluster. Create the file with
     /// <c>swarmctl client create NAME --read-only</c>.
     /// </summary>
-    /// <value>Default: null. Then the services of the program must contain a <see cref="Client.SwarmClient"/>.</value>
+    /// <value>The default is null, which requires a <see cref="Client.SwarmClient"/> to be registered in the service container.</value>
     public string? ClientFile { get; set; }
 
     /// <summary>
-    /// Gets the names or ids of networks of the cluster that this program can reach. In these networks, it uses the addresses of the tasks
-    /// themselves. In addition, it finds the networks in which it runs as a task.
+    /// Gets the names or IDs of the cluster networks this application can reach. Tasks on these networks are addressed directly. If the
+    /// application runs as a task, its networks are detected automatically.
     /// </summary>
-    /// <value>Default: none.</value>
+    /// <value>Empty by default.</value>
     public IList<string> Networks { get; } = [];
 
-    /// <summary>Gets or sets how long calls wait at first until the state of the cluster is known.</summary>
-    /// <value>Default: 10 s. Must not be negative.</value>
+    /// <summary>Gets or sets how long calls wait for the initial cluster state to load.</summary>
+    /// <value>The default is 10 seconds. Must not be negative.</value>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Validates the options.</summary>

@@ -11,19 +11,18 @@ using Swarm.ServiceDiscovery.Providers;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the services of a cluster to service discovery.</summary>
+/// <summary>Extension methods for discovering cluster services.</summary>
 public static class SwarmEndpointsServiceCollectionExtensions
 {
     /// <summary>
-    /// Resolves names of services, for example <c>http://web</c>, to the tasks of these services. Also adds <see cref="ISwarmEndpoints"/>
-    /// to the services of the program. It also resolves the addresses of <c>IKeySet.GetUri</c>. Use it after <c>AddServiceDiscovery</c>.
+    /// Registers <see cref="ISwarmEndpoints"/> and a service discovery provider that resolves service names, such as <c>http://web</c>, to
+    /// their tasks. URIs returned by <c>IKeySet.GetUri</c> are also resolved. Call this method after <c>AddServiceDiscovery</c>.
     /// </summary>
-    /// <param name="services">The services of the program.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="services">The service collection.</param>
+    /// <param name="configure">An optional callback that configures the options.</param>
     /// <remarks>
-    /// The connection to the cluster comes from <see cref="SwarmEndpointsOptions.ClientFile"/>, or from a <see cref="SwarmClient"/> in the
-    /// services of the program. <c>AddSwarmNode</c> adds such a client. If there is none, the first use throws a
-    /// <see cref="SwarmException"/>.
+    /// Connects to the cluster using <see cref="SwarmEndpointsOptions.ClientFile"/> or a registered <see cref="SwarmClient"/>, such as the
+    /// one added by <c>AddSwarmNode</c>. If neither is available, a <see cref="SwarmException"/> is thrown on first use.
     /// </remarks>
     public static IServiceCollection AddSwarmEndpoints(this IServiceCollection services, Action<SwarmEndpointsOptions>? configure = null)
     {

@@ -4,9 +4,9 @@ using Swarm.Api.Objects;
 
 namespace Swarm.ServiceDiscovery;
 
-/// <summary>The services of the cluster at one time. Immutable.</summary>
-/// <param name="Services">The services, ordered by id. Do not change them.</param>
+/// <summary>An immutable snapshot of the cluster's services.</summary>
+/// <param name="Services">The services, ordered by ID. Do not modify them.</param>
 /// <param name="ChangeToken">
-/// Reports once that a service was created or removed, or that the labels of a service have changed. Then list the services again.
+/// A token that fires once when a service is created or removed or its labels change, indicating that the list should be refreshed.
 /// </param>
 public sealed record SwarmServiceList(IReadOnlyList<Service> Services, IChangeToken ChangeToken);

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.SignalR;
 
-/// <summary>The log messages. Event ids and names are part of the public contract.</summary>
+/// <summary>Backplane log messages. Event IDs and names are part of the public contract.</summary>
 internal static partial class BackplaneLog
 {
     [LoggerMessage(

@@ -6,7 +6,9 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace Swarm.SignalR;
 
-/// <summary>What a host wants from the others. The numbers are on the wire. A host ignores those of later versions.</summary>
+/// <summary>
+/// The backplane message type. The numeric values are part of the wire format, and hosts ignore values they don't recognize.
+/// </summary>
 internal enum EnvelopeKind : byte
 {
     ToAll = 0,
@@ -16,30 +18,32 @@ internal enum EnvelopeKind : byte
     AddToGroup = 4,
     RemoveFromGroup = 5,
 
-    /// <summary>Sends a message to one connection, and wants its result.</summary>
+    /// <summary>Invokes a client method on a single connection and expects a result.</summary>
     Invoke = 6,
 
-    /// <summary>Asks whether a host still waits for this result.</summary>
+    /// <summary>Asks whether an invocation is still pending on another host.</summary>
     Check = 7,
 
-    /// <summary>Nobody needs this result any more.</summary>
+    /// <summary>Abandons an invocation whose result is no longer needed.</summary>
     Forget = 8,
     Confirmation = 9,
     Result = 10,
 }
 
-/// <summary>One message between the hosts of a hub. Immutable.</summary>
-/// <param name="Targets">Connections, groups or users. To change a group: the connection and the group.</param>
+/// <summary>An immutable backplane message exchanged between the hosts serving a hub.</summary>
+/// <param name="Targets">
+/// The target connections, groups or users. For a membership change, the connection ID followed by the group name.
+/// </param>
 internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
 {
     private const int UsualHeaderBytes = 128;
 
-    /// <summary>Gets the id of the request or of the invocation.</summary>
+    /// <summary>Gets the request or invocation ID.</summary>
     public string Id { get; init; } = "";
 
     public string[] Excluded { get; init; } = [];
 
-    /// <summary>Gets the message of the hub, in each protocol.</summary>
+    /// <summary>Gets the hub message, serialized once per hub protocol.</summary>
     public SerializedMessage[] Payloads { get; init; } = [];
 
     public int PayloadBytes
@@ -56,8 +60,8 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
         }
     }
 
-    /// <summary>Reads an envelope. Its payloads stay in the data.</summary>
-    /// <returns>Null if this host has sent it.</returns>
+    /// <summary>Deserializes an envelope without copying its payloads out of the buffer.</summary>
+    /// <returns>The envelope, or null if this host sent it.</returns>
     public static Envelope? Read(ReadOnlyMemory<byte> data, ReadOnlySpan<byte> ownId)
     {
         if (ReadBytes(ref data).Span.SequenceEqual(ownId))
@@ -83,7 +87,7 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
         };
     }
 
-    /// <summary>Writes the envelope. Each text and each list begins with its length.</summary>
+    /// <summary>Serializes the envelope. Strings and lists are length-prefixed.</summary>
     public ReadOnlyMemory<byte> Write(ReadOnlySpan<byte> ownId)
     {
         var output = new ArrayBufferWriter<byte>(UsualHeaderBytes + PayloadBytes);

@@ -6,7 +6,7 @@ using ClientSet = System.Collections.Concurrent.ConcurrentDictionary<string, Swa
 
 namespace Swarm.SignalR;
 
-/// <summary>The connections of one hub on this host, with their groups and users. Thread-safe.</summary>
+/// <summary>Tracks a hub's local connections, groups and users. This type is thread-safe.</summary>
 internal sealed class LocalClients(ILogger logger)
 {
     private static readonly ClientSet Nobody = new(concurrencyLevel: 1, capacity: 1);
@@ -70,7 +70,7 @@ internal sealed class LocalClients(ILogger logger)
         }
     }
 
-    /// <summary>Writes a message to its targets. It waits for none of them, so a slow client delays no other.</summary>
+    /// <summary>Sends a message to its targets without awaiting the writes, so that a slow client can't delay the others.</summary>
     public void Send(Envelope envelope)
     {
         var message = new SerializedHubMessage(envelope.Payloads);
@@ -115,7 +115,7 @@ internal sealed class LocalClients(ILogger logger)
     }
 }
 
-/// <summary>One connection. SignalR keeps the order of writes that wait.</summary>
+/// <summary>A local client connection. Relies on SignalR to keep pending writes in order.</summary>
 internal sealed class LocalClient(HubConnectionContext connection, ILogger logger)
 {
     private const int MaxWaitingBytes = 32 * 1024 * 1024;
@@ -142,7 +142,7 @@ internal sealed class LocalClient(HubConnectionContext connection, ILogger logge
             }
             else if (Interlocked.Exchange(ref _isClosed, 1) == 0)
             {
-                // The client learns that it has missed something, and can connect again.
+                // Disconnect rather than drop messages silently, so that the client notices and can reconnect.
                 BackplaneLog.ClientTooSlow(logger, connection.ConnectionId);
                 connection.Features.Get<Microsoft.AspNetCore.Connections.Features.IConnectionLifetimeFeature>()?.Abort();
                 connection.Abort();

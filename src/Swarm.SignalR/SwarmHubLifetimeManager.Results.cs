@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 
 namespace Swarm.SignalR;
 
-// Results from clients. The host of the connection passes them on as bytes, because only the caller knows their type.
-// The exceptions and their texts are those of SignalR's own managers, on which applications rely.
+// Client results. The host that owns the connection forwards them as raw bytes, because only the caller knows their type. Exception types
+// and messages match SignalR's built-in lifetime managers, since applications depend on them.
 internal sealed partial class SwarmHubLifetimeManager<THub>
 {
     private readonly ConcurrentDictionary<string, Invocation> _invocations = new(StringComparer.Ordinal);
@@ -134,7 +134,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
         }
         catch (InvalidOperationException)
         {
-            // The host has stopped, and its connections have ended before.
+            // The host has stopped, and its connections are already closed.
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
         }
     }
 
-    // After a gap, the host of a connection can be gone, or its result can be lost.
+    // A gap in the broadcast may mean that a result was lost or the connection's host is gone.
     private Task CheckInvocationsAsync()
     {
         foreach ((string id, _) in _invocations.Where(static pair => pair.Value.IsRemote))
@@ -179,7 +179,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
 
     /// <param name="ConnectionId">The connection that must respond.</param>
     /// <param name="ResultType">The type of the result.</param>
-    /// <param name="Complete">Receives the result. Null if the connection has ended.</param>
+    /// <param name="Complete">Called with the result, or with null if the connection closed.</param>
     private sealed record Invocation(string ConnectionId, Type ResultType, Action<CompletionMessage?> Complete) : IInvocationBinder
     {
         /// <summary>Gets whether the connection is on another host.</summary>

@@ -10,11 +10,14 @@ using Swarm.Hosting;
 
 namespace Swarm.SignalR;
 
-/// <summary>Publishes each message of a hub on one topic. Each host selects its own connections. Thread-safe.</summary>
+/// <summary>
+/// Publishes all of a hub's messages to one broadcast topic, from which each host delivers to its local connections. This type is
+/// thread-safe.
+/// </summary>
 internal sealed partial class SwarmHubLifetimeManager<THub> : HubLifetimeManager<THub>, IDisposable
     where THub : Hub
 {
-    // Nobody says that a connection does not exist. This time is enough for the change to another relay.
+    // Requests for an unknown connection go unanswered, so they must time out. This is long enough to fail over to another relay.
     private static readonly TimeSpan ConfirmationTimeout = TimeSpan.FromSeconds(4);
 
     private readonly ConcurrentDictionary<string, TaskCompletionSource<bool>> _confirmations = new(StringComparer.Ordinal);
@@ -49,7 +52,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub> : HubLifetimeManager
         _logger = loggers.CreateLogger("Swarm.SignalR");
         _clients = new LocalClients(_logger);
 
-        // Unlike the full name, this text has no versions of assemblies.
+        // Unlike FullName, Type.ToString() omits assembly versions.
         _topic = broadcast.GetBinaryTopic($"signalr/{typeof(THub)}");
         _subscription = _topic.Subscribe((data, _) => ReceiveAsync(data), _ => CheckInvocationsAsync());
     }
@@ -141,7 +144,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub> : HubLifetimeManager
     public override Task RemoveFromGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken = default) =>
         ChangeGroupAsync(EnvelopeKind.RemoveFromGroup, connectionId, groupName, cancellationToken);
 
-    // Such a name is usually that of an anonymous user. It selects nobody.
+    // A null name usually comes from an anonymous user and matches no connections.
     private static string[] WithoutNulls(IReadOnlyList<string> names) => names.Count == 0 ? [] : [.. names.OfType<string>()];
 
     private string CreateId() => $"{_id}-{Interlocked.Increment(ref _lastNumber)}";
@@ -165,14 +168,14 @@ internal sealed partial class SwarmHubLifetimeManager<THub> : HubLifetimeManager
         ArgumentNullException.ThrowIfNull(groupName);
         var change = new Envelope(kind, [connectionId, groupName]);
 
-        // A connection can end at any time, so that is no error of the caller.
+        // A connection can close at any time through no fault of the caller, so log instead of throwing.
         if (!_clients.TryChangeGroup(change) && !await AskAsync(change with { Id = CreateId() }, cancellationToken))
         {
             BackplaneLog.GroupNotChanged(_logger, groupName, connectionId);
         }
     }
 
-    // Returns whether a host has confirmed it.
+    // Returns true if a host acknowledges the request before the timeout.
     private async Task<bool> AskAsync(Envelope request, CancellationToken cancellationToken)
     {
         var confirmed = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,12 +5,15 @@ using Swarm.SignalR;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Connects the hubs of all hosts.</summary>
+/// <summary>Extension methods for adding the Swarm backplane to SignalR.</summary>
 public static class SwarmSignalRBuilderExtensions
 {
-    /// <summary>Lets each host reach the clients of all hosts. The application must also call <c>AddSwarmNode</c>.</summary>
-    /// <param name="builder">The result of <c>AddSignalR</c>.</param>
-    /// <remarks>A message for other hosts can have 1 MiB in all protocols together. A larger one throws an <see cref="ArgumentException"/>.</remarks>
+    /// <summary>Adds a backplane that lets hubs reach clients on any host. The application must also call <c>AddSwarmNode</c>.</summary>
+    /// <param name="builder">The builder returned by <c>AddSignalR</c>.</param>
+    /// <remarks>
+    /// A cross-host message is limited to 1 MiB, summed across all hub protocols. Sending a larger one throws an
+    /// <see cref="ArgumentException"/>.
+    /// </remarks>
     public static ISignalRServerBuilder AddSwarmBackplane(this ISignalRServerBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store;
 
-/// <summary>The kinds of changes of a stored object.</summary>
+/// <summary>Specifies how a stored object changed.</summary>
 public enum ChangeAction
 {
     /// <summary>The object was added.</summary>

@@ -1,27 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store;
 
-/// <summary>The time of a turn, and the start of waits that began at a stored time.</summary>
+/// <summary>The current time as seen by a controller, with adjustments for system clock jumps.</summary>
 public readonly record struct ControllerTime
 {
-    /// <summary>Gets the time of the turn.</summary>
+    /// <summary>Gets the time of the current reconciliation turn.</summary>
     public DateTimeOffset Now { get; init; }
 
-    /// <summary>Gets the time when the controller was initialized: at the start of the term, or after the last step of the clock.</summary>
+    /// <summary>
+    /// Gets the time the controller was initialized, either at the start of the leadership term or after the last clock jump.
+    /// </summary>
     public DateTimeOffset Since { get; init; }
 
-    /// <summary>Gets how far the clock was set forward at <see cref="Since"/>. Negative if it was set back, otherwise zero.</summary>
+    /// <summary>
+    /// Gets the size of the clock jump at <see cref="Since"/>: positive if forward, negative if backward, or zero if there was none.
+    /// </summary>
     public TimeSpan Step { get; init; }
 
     /// <summary>
-    /// Gets how far <see cref="Now"/> has run ahead of the elapsed time, through steps of the clock that are too small to be a <see cref="Step"/>.
-    /// A wait that must never end early adds the growth of this value.
+    /// Gets how far <see cref="Now"/> has drifted ahead of elapsed time through clock adjustments too small to count as a
+    /// <see cref="Step"/>. To keep a timeout from expiring early, extend it by any increase in this value.
     /// </summary>
     public TimeSpan Drift { get; init; }
 
-    /// <summary>Gets the time of a past event on the present clock. Use it to compute the end of a delay or a timeout.</summary>
-    /// <param name="stamp">The stored time of the event. It can be from a clock that was wrong.</param>
-    /// <returns>A time that is not later than <see cref="Now"/>.</returns>
+    /// <summary>Adjusts a stored timestamp for clock jumps. Use the result as the start of a delay or timeout.</summary>
+    /// <param name="stamp">The stored timestamp, which may have come from an inaccurate clock.</param>
+    /// <returns>The adjusted time, never later than <see cref="Now"/>.</returns>
     public DateTimeOffset GetStart(DateTimeOffset stamp)
     {
         if (stamp > Now)

@@ -6,23 +6,23 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 
-/// <summary>The state and the operations that a controller can use in one turn.</summary>
+/// <summary>The state and operations available to a controller during one reconciliation turn.</summary>
 public interface IControllerContext
 {
-    /// <summary>Gets the current state. It includes all writes so far, also those of this controller.</summary>
+    /// <summary>Gets the latest state, including uncommitted writes by this controller and others.</summary>
     IStoreReader Head { get; }
 
-    /// <summary>Gets the time of the turn.</summary>
+    /// <summary>Gets the time of the current turn.</summary>
     DateTimeOffset Now { get; }
 
-    /// <summary>Gets <see cref="Now"/>, with the means to compare it with stored times.</summary>
+    /// <summary>Gets <see cref="Now"/> along with the clock adjustments needed to compare it with stored timestamps.</summary>
     ControllerTime Time { get; }
 
     /// <summary>Gets the keys of the timers that are due, ordered by due time. Each due timer is listed in one turn only.</summary>
     IReadOnlyList<string> DueTimers { get; }
 
-    /// <summary>Gets the random number stream of this call of <see cref="IController.Reconcile"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the random number stream for the current <see cref="IController.Reconcile"/> call.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     SeededRandom Random { get; }
 
@@ -32,68 +32,65 @@ public interface IControllerContext
     int NextRandom(int maxValue) => Random.Next(maxValue);
 
     /// <summary>
-    /// Runs a transaction. Put each decision completely into one transaction: the next transaction can be in a different log entry.
+    /// Runs a transaction. Keep related writes in one transaction, because separate transactions may be committed in different log entries.
     /// </summary>
-    /// <param name="update">Reads and writes the state. The writer may run it twice, each time from the same state.</param>
+    /// <param name="update">The transaction body. The writer may run it twice, starting from the same state each time.</param>
     /// <returns>
-    /// True if the writes were accepted. False if this controller cannot write more in this turn: stop, and return true from
-    /// <see cref="IController.Reconcile"/>.
+    /// True if the writes were accepted, or false if the controller has used up its write budget for this turn. In that case, stop and
+    /// return true from <see cref="IController.Reconcile"/>.
     /// </returns>
     /// <exception cref="SwarmException">
-    /// The error that <paramref name="update"/> threw, or <see cref="SwarmErrorCode.ResourceExhausted"/>: the transaction is larger than a
-    /// log entry can be. In both cases nothing was written.
+    /// <paramref name="update"/> threw, or the transaction exceeds the maximum log entry size
+    /// (<see cref="SwarmErrorCode.ResourceExhausted"/>). Nothing is written in either case.
     /// </exception>
     bool TryUpdate(Action<IStoreTransaction> update);
 
-    /// <summary>Sets a timer of this controller. If the timer exists, its due time changes.</summary>
+    /// <summary>Sets a timer for this controller, or reschedules it if it already exists.</summary>
     /// <param name="key">The name of the timer. It must be unique within the controller.</param>
-    /// <param name="due">The due time. A time in the past means the next turn.</param>
+    /// <param name="due">The due time. If it has passed, the timer fires in the next turn.</param>
     void SetTimer(string key, DateTimeOffset due);
 
-    /// <summary>Cancels a timer of this controller. Does nothing if the timer does not exist.</summary>
+    /// <summary>Cancels one of this controller's timers, if it exists.</summary>
     /// <param name="key">The name of the timer.</param>
     void CancelTimer(string key);
 
     /// <summary>
-    /// Reports an error of work that the controller skips. Only the first error in each call of <see cref="IController.Reconcile"/> is
+    /// Reports an error that caused the controller to skip work. Only the first error per <see cref="IController.Reconcile"/> call is
     /// logged and counted.
     /// </summary>
-    /// <param name="error">The reason why the controller cannot do the work.</param>
+    /// <param name="error">The reason the work was skipped.</param>
     void ReportError(SwarmException error);
 
     /// <summary>
-    /// Reports something that a user of the cluster can correct, for example a network without free addresses. Only the first warning in each
-    /// call of <see cref="IController.Reconcile"/> is logged and counted.
+    /// Reports a problem that the user can fix, such as a network running out of addresses. Only the first warning per
+    /// <see cref="IController.Reconcile"/> call is logged and counted.
     /// </summary>
-    /// <param name="message">What happened, then what to do, without the last full stop.</param>
+    /// <param name="message">The problem and how to fix it, without a trailing period.</param>
     void ReportWarning(string message);
 
     /// <summary>
-    /// Logs an event of a user's work as a warning, for example a run of a batch job that has failed. Each call is logged when the
-    /// earlier changes are committed. None counts as an error.
+    /// Logs a warning about a user workload, such as a failed batch job run. Every message is logged once the preceding changes commit, and
+    /// is not counted as an error.
     /// </summary>
-    /// <param name="message">What happened, without the last full stop.</param>
+    /// <param name="message">The message, without a trailing period.</param>
     void Log(string message)
     {
-        // Contexts for tests need no log.
+        // No-op by default, so that test contexts need not implement it.
     }
 
     /// <summary>
-    /// Logs that the controller cannot process an object, once for each version of the object. The controller can then continue with the
-    /// next object. Use this method as an exception filter: <c>catch (Exception e) when (context.TrySkip(subject, e))</c>.
+    /// Logs a failure to process an object, once per object version, so that the controller can move on to the next one. Use this method as
+    /// an exception filter: <c>catch (Exception e) when (context.TrySkip(subject, e))</c>.
     /// </summary>
-    /// <returns>
-    /// True if the controller can skip the object. False if the exception is an internal error of the store, which must not be caught.
-    /// </returns>
+    /// <returns>True if the object can be skipped, or false for an internal store error, which must not be caught.</returns>
     bool TrySkip(IStoreObject subject, Exception error);
 
     /// <summary>
-    /// Counts an event for the metric <c>swarm.store.controller.events</c>. Its labels are the names of the controller and of the event.
-    /// Has no effect on the state.
+    /// Increments the <c>swarm.store.controller.events</c> metric, tagged with the controller and event names. Does not affect the state.
     /// </summary>
-    /// <param name="name">The name of the event, for example <c>restart</c>. Use only a few different names: each is a time series.</param>
+    /// <param name="name">The event name, such as <c>restart</c>. Keep cardinality low, because each name creates a time series.</param>
     void CountEvent(string name)
     {
-        // Contexts for tests need no metrics.
+        // No-op by default, so that test contexts need not implement it.
     }
 }

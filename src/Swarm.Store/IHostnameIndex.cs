@@ -3,12 +3,14 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Store;
 
-/// <summary>A reader with an index of host names. This is not a part of <see cref="IStoreReader"/>, because users implement that interface.</summary>
+/// <summary>
+/// A reader that indexes nodes by host name. Kept separate from <see cref="IStoreReader"/> because users implement that interface.
+/// </summary>
 internal interface IHostnameIndex
 {
-    /// <summary>Gets at least the nodes that own a host name, in the order of <see cref="IStoreReader.All"/>.</summary>
+    /// <summary>Gets a superset of the nodes that own the host name, in <see cref="IStoreReader.All"/> order.</summary>
     IEnumerable<Node> NodesWithHostname(string hostname);
 
-    /// <summary>Gets at least the nodes that report a host name that belongs to the given node, in the same order.</summary>
+    /// <summary>Gets a superset of the nodes that report a host name owned by the given node, in <c>All</c> order.</summary>
     IEnumerable<Node> NodesWithHostnameOf(string ownerId);
 }

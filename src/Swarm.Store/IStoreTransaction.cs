@@ -7,13 +7,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 
-/// <summary>
-/// Reads and writes the store in one transaction: either all writes succeed or none. Valid only while the transaction runs.
-/// </summary>
+/// <summary>Reads and writes the store atomically. An instance is valid only while the transaction is running.</summary>
 /// <remarks>
-/// The writer runs a transaction again if its writes do not fit into the current log entry. The second run has the same state and the same
-/// random numbers, but another <see cref="EntryIndex"/>. So a transaction must have no effects except its writes. In a controller, create
-/// the written objects inside the transaction, because the store can keep them instead of copies.
+/// A transaction must have no side effects other than its writes, because it is rerun if they don't fit in the current log entry. The rerun
+/// sees the same state and random numbers but a different <see cref="EntryIndex"/>. Controllers should create the objects they write inside
+/// the transaction, because the store may keep them without copying.
 /// </remarks>
 public interface IStoreTransaction : IStoreReader
 {
@@ -24,27 +22,25 @@ public interface IStoreTransaction : IStoreReader
     ulong EntryIndex { get; }
 
     /// <summary>
-    /// Gets the time of the command or turn, in the format of the messages. You can use this object in several messages, but do not modify
-    /// it.
+    /// Gets the time of the current command or turn as a Protobuf timestamp. The instance can be shared between messages but must not be
+    /// modified.
     /// </summary>
     Timestamp Now { get; }
 
-    /// <summary>
-    /// Gets the random number stream of this transaction. If the transaction runs again, the stream has the same numbers.
-    /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the transaction's random number stream, which yields the same sequence if the transaction is rerun.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     SeededRandom Random { get; }
 
     /// <summary>
-    /// Gets a generator of ids that uses <see cref="Random"/>. Use it for all new objects. The ids end with ascending numbers, so new
-    /// objects are side by side in the store. Do not use it for secrets.
+    /// Gets an ID generator backed by <see cref="Random"/>. Use it for all new objects: its IDs have ascending suffixes, which keeps new
+    /// objects adjacent in the store. Do not use it to generate secret values.
     /// </summary>
     IIdGenerator Ids { get; }
 
-    /// <summary>Adds an object. The stored object has a new <c>meta</c>: version, creation time and update time.</summary>
-    /// <typeparam name="T">One of the ten kinds of stored objects.</typeparam>
-    /// <param name="o">The object, with an id. Do not modify it after the call.</param>
+    /// <summary>Adds an object and assigns it a new <c>meta</c> (version, creation time and update time).</summary>
+    /// <typeparam name="T">The stored object type.</typeparam>
+    /// <param name="o">The object to add. It must have an ID and must not be modified afterward.</param>
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.AlreadyExists"/>: another object has this id or name. <see cref="SwarmErrorCode.FailedPrecondition"/>: the
     /// object is a resource and its extension does not exist. <see cref="SwarmErrorCode.InvalidArgument"/>: the object has no id.
@@ -53,33 +49,32 @@ public interface IStoreTransaction : IStoreReader
         where T : class, IStoreObject;
 
     /// <summary>
-    /// Adds an object from another store, for example from a backup. Works like <see cref="Create"/>, but keeps the <c>created_at</c> of
-    /// the object.
+    /// Adds an object from another store, such as a backup. Unlike <see cref="Create"/>, this preserves the object's <c>created_at</c>.
     /// </summary>
-    /// <typeparam name="T">One of the ten kinds of stored objects.</typeparam>
-    /// <param name="o">The object, with an id. Do not modify it after the call.</param>
+    /// <typeparam name="T">The stored object type.</typeparam>
+    /// <param name="o">The object to add. It must have an ID and must not be modified afterward.</param>
     /// <exception cref="SwarmException">The same errors as for <see cref="Create"/>.</exception>
     void Restore<T>(T o)
         where T : class, IStoreObject;
 
     /// <summary>
-    /// Replaces an object. Create the new object from the stored object with the <c>With…</c> methods, because the versions in <c>meta</c>
-    /// must be equal. If the stored object was written in the same log entry, the new object must even have the same <c>meta</c> instance.
+    /// Replaces an object. Derive the new object from the stored one using the <c>With…</c> methods, because their <c>meta</c> versions
+    /// must match. If the stored object was written in the same log entry, both must share the same <c>meta</c> instance.
     /// </summary>
-    /// <typeparam name="T">One of the ten kinds of stored objects.</typeparam>
-    /// <param name="o">The new object. Do not modify it after the call. The stored object has a new <c>meta</c>.</param>
+    /// <typeparam name="T">The stored object type.</typeparam>
+    /// <param name="o">The replacement, which is stored with a new <c>meta</c>. Do not modify it after the call.</param>
     /// <exception cref="SwarmException">
-    /// <see cref="SwarmErrorCode.OutOfSequence"/>: the new object was created from another version. <see cref="SwarmErrorCode.NotFound"/>:
-    /// the object does not exist. <see cref="SwarmErrorCode.AlreadyExists"/>: another object has the new name.
-    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the extension of the resource does not exist, or an extension that has resources
-    /// would get a new name.
+    /// <see cref="SwarmErrorCode.OutOfSequence"/>: the object is based on a different version. <see cref="SwarmErrorCode.NotFound"/>: the
+    /// object does not exist. <see cref="SwarmErrorCode.AlreadyExists"/>: the new name is taken.
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the resource's extension does not exist, or the update would rename an extension
+    /// that has resources.
     /// </exception>
     void Update<T>(T o)
         where T : class, IStoreObject;
 
     /// <summary>Removes an object.</summary>
-    /// <typeparam name="T">One of the ten kinds of stored objects.</typeparam>
-    /// <param name="id">The id of the object.</param>
+    /// <typeparam name="T">The stored object type.</typeparam>
+    /// <param name="id">The object ID.</param>
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.NotFound"/>: the object does not exist. <see cref="SwarmErrorCode.FailedPrecondition"/>: the object is an
     /// extension that has resources.

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store;
 
-/// <summary>The data of the event that this manager started or stopped leading.</summary>
-/// <param name="term">The number of the leadership term.</param>
-/// <param name="isLeading">True if the manager started leading. False if it stopped.</param>
+/// <summary>Provides data for the event raised when this manager gains or loses leadership.</summary>
+/// <param name="term">The leadership term.</param>
+/// <param name="isLeading">True if the manager gained leadership, or false if it lost it.</param>
 public sealed class LeadershipChangedEventArgs(ulong term, bool isLeading) : EventArgs
 {
-    /// <summary>Gets the number of the leadership term.</summary>
+    /// <summary>Gets the leadership term.</summary>
     public ulong LeadingTerm { get; } = term;
 
-    /// <summary>Gets whether the manager started leading (true) or stopped (false).</summary>
+    /// <summary>Gets whether the manager is now the leader.</summary>
     public bool IsLeading { get; } = isLeading;
 }

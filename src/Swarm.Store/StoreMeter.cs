@@ -7,10 +7,10 @@ using Swarm.Store.Writer;
 
 namespace Swarm.Store;
 
-/// <summary>The metrics and activities of all writers in this process. docs/reference/metrics.md lists them.</summary>
+/// <summary>Metrics and tracing shared by all writers in the process. See docs/reference/metrics.md.</summary>
 internal static class StoreMeter
 {
-    // From 0.1 ms to 10 s. The default limits are for milliseconds.
+    // Buckets from 0.1 ms to 10 s. The default boundaries assume milliseconds, but these histograms record seconds.
     private static readonly InstrumentAdvice<double> Durations = new()
     {
         HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
@@ -45,7 +45,7 @@ internal static class StoreMeter
         Meter.CreateCounter<long>("swarm.store.alarms", "{alarm}", "Errors that should never occur; the log contains the details");
 }
 
-/// <summary>Measures the controllers of a writer. Used only in the mailbox of the writer.</summary>
+/// <summary>Records controller metrics. Use only from the writer's mailbox.</summary>
 internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
 {
     private long? _started;
@@ -54,7 +54,7 @@ internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
 
     public void Ended(string controller)
     {
-        // Null: nobody collected the metric when the run started.
+        // There is no start time if the metric had no listeners when the run began.
         if (_started is { } started)
         {
             StoreMeter.ControllerDuration.Measure(time.GetElapsedTime(started).TotalSeconds, Label(controller));
@@ -67,17 +67,15 @@ internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
     private static KeyValuePair<string, object?> Label(string controller) => new("controller", controller);
 }
 
-/// <summary>
-/// Adds a command to the trace of the request that sends it. The activity includes the wait for the commit. Thread-safe.
-/// </summary>
+/// <summary>Traces a command, including the wait for its commit, as part of the calling request. This type is thread-safe.</summary>
 internal static class CommandActivity
 {
-    /// <summary>Whether the caller has a trace, and someone collects the activities of this package.</summary>
+    /// <summary>Gets whether the caller is being traced and the store's activity source has listeners.</summary>
     public static bool IsRequested => Activity.Current is not null && StoreMeter.Activities.HasListeners();
 
     /// <summary>Runs a command in its own activity.</summary>
     /// <param name="command">The name of the command.</param>
-    /// <param name="run">Sends the command. The task completes with its result.</param>
+    /// <param name="run">Submits the command and returns its result.</param>
     public static async Task<T> RunAsync<T>(string command, Func<Task<T>> run)
     {
         using Activity? activity = StoreMeter.Activities.StartActivity("swarm.store.command");

@@ -8,7 +8,7 @@ using Swarm.Store.Trees;
 
 namespace Swarm.Store;
 
-/// <summary>The base class of all readers of the store.</summary>
+/// <summary>The base class for store readers.</summary>
 public abstract class StoreReader : IStoreReader, IHostnameIndex
 {
     private protected StoreReader() { }
@@ -16,10 +16,10 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
     /// <inheritdoc/>
     public abstract ulong Index { get; }
 
-    // The state for a single lookup. Later writes may modify it.
+    // The state used for point lookups. Later writes may mutate it.
     private protected abstract StoreRoot Current { get; }
 
-    // Whether later writes can modify the current state. Then Freeze makes them more expensive, because they must copy tree nodes again.
+    // Whether later writes mutate Current in place. If so, calling Freeze slows them down by forcing them to copy tree nodes again.
     private protected virtual bool IsEditable => false;
 
     /// <inheritdoc/>
@@ -99,13 +99,15 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
     public IEnumerable<Resource> ResourcesByKind(string kind) =>
         Lookup<Resource>(TableSchema.ResourceByKind, new(TableSchema.Fold(kind), ""), IndexDepth.First, canBeLong: true);
 
-    /// <summary>Gets the resources of a kind whose id starts with a prefix, in the ordinal order of their ids. It reads no other resources.</summary>
-    /// <param name="kind">The kind. Case is ignored.</param>
+    /// <summary>
+    /// Gets the resources of the given kind whose ID starts with a prefix, in ordinal ID order, without scanning other resources.
+    /// </summary>
+    /// <param name="kind">The case-insensitive resource kind.</param>
     public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix) => ResourcesByKind(kind, idPrefix, idPrefix);
 
-    /// <summary>Does the same, but begins at an id. So it continues an earlier list.</summary>
-    /// <param name="kind">The kind. Case is ignored.</param>
-    /// <param name="firstId">The lowest id. It need not exist.</param>
+    /// <summary>Gets the resources that match a kind and ID prefix, starting at the given ID. Use this overload for paging.</summary>
+    /// <param name="kind">The case-insensitive resource kind.</param>
+    /// <param name="firstId">The inclusive lower bound. It need not be an existing ID.</param>
     public IEnumerable<Resource> ResourcesByKind(string kind, string idPrefix, string firstId) =>
         Lookup<Resource>(
                 TableSchema.ResourceByKind,
@@ -121,7 +123,7 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
     IEnumerable<Node> IHostnameIndex.NodesWithHostnameOf(string ownerId) =>
         Lookup<Node>(TableSchema.NodeByHostname, new(ownerId, ""), IndexDepth.Second);
 
-    // The state for a list. The caller can enumerate the list while writes continue, so this state must not change.
+    // Returns an immutable state for lazy enumeration, which may overlap with later writes.
     private protected virtual StoreRoot Freeze() => Current;
 
     private static TableState Named<T>(StoreRoot root)
@@ -131,7 +133,7 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
         return table.Schema.HasNames ? table : throw new NotSupportedException("Tasks cannot be found by name. Use TasksBySlot.");
     }
 
-    // Most lists are short, for example the tasks of a slot or of a node. Copying them costs less than a frozen state.
+    // Most results are small (the tasks in a slot or on a node), so copying them is cheaper than freezing the state.
     private IEnumerable<T> Lookup<T>(int index, IndexKey start, IndexDepth depth, bool canBeLong = false)
         where T : class, IStoreObject
     {
@@ -174,7 +176,7 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
         && (depth < IndexDepth.Second || key.Second == start.Second)
         && (depth < IndexDepth.Number || key.Number == start.Number);
 
-    // The parts of an index key that must be equal in a lookup.
+    // How much of an index key must match in a lookup.
     private enum IndexDepth
     {
         First,

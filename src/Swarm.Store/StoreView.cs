@@ -8,7 +8,7 @@ using Swarm.Store.Writer;
 
 namespace Swarm.Store;
 
-/// <summary>An immutable state of the store. Getting the latest state costs one pointer read. Thread-safe.</summary>
+/// <summary>An immutable, thread-safe view of the store. Obtaining the latest view takes a single reference read.</summary>
 public sealed class StoreView : StoreReader
 {
     private readonly ulong _index;
@@ -30,11 +30,11 @@ public sealed class StoreView : StoreReader
 
     private protected override StoreRoot Current => _root;
 
-    /// <summary>Creates the state that a snapshot contains.</summary>
+    /// <summary>Creates a view from a snapshot.</summary>
     /// <param name="index">The index of the last log entry that the snapshot includes.</param>
     /// <param name="snapshot">The snapshot. Do not modify its objects after the call.</param>
-    /// <returns>The state.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the snapshot breaks a rule of the store.</exception>
+    /// <returns>The new view.</returns>
+    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the snapshot violates a store constraint.</exception>
     public static StoreView FromSnapshot(ulong index, StoreSnapshot snapshot)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
@@ -56,20 +56,20 @@ public sealed class StoreView : StoreReader
     }
 
     /// <summary>
-    /// Creates the state that contains the given objects. The objects can be read from a file during the call, so they are never in memory
-    /// twice. To save memory, tasks share the spec of their service, if the service comes first.
+    /// Creates a view from a sequence of objects, which can be streamed from a file to avoid holding two copies in memory. Tasks that
+    /// follow their service in the sequence share its spec to save memory.
     /// </summary>
     /// <param name="index">The index of the last log entry that the state includes.</param>
     /// <param name="objects">The objects, in any order. Do not modify them after the call.</param>
-    /// <returns>The state.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the objects break a rule of the store.</exception>
+    /// <returns>The new view.</returns>
+    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the objects violate a store constraint.</exception>
     public static StoreView FromObjects(ulong index, IEnumerable<IStoreObject> objects)
     {
         ArgumentNullException.ThrowIfNull(objects);
         var editor = new RootEditor(StoreRoot.Empty);
         var sharing = new SpecSharing();
 
-        // A resource needs its extension, which can come later.
+        // Defer the extension check, because a resource may precede its extension.
         var firstOfKind = new Dictionary<string, Resource>(StringComparer.Ordinal);
         foreach (IStoreObject o in objects)
         {
@@ -90,12 +90,12 @@ public sealed class StoreView : StoreReader
     }
 
     /// <summary>
-    /// Applies a log entry to this state, in the same way as every manager does. If an action breaks a rule of the store, the complete
-    /// entry has no effect. For tools.
+    /// Applies a log entry exactly as a manager would. If any action violates a store constraint, the whole entry is rejected. Intended for
+    /// tooling.
     /// </summary>
     /// <param name="index">The index of the entry.</param>
-    /// <param name="request">The actions of the entry. Do not modify their objects after the call.</param>
-    /// <param name="rejection">The reason why the entry has no effect. Null if the entry was applied.</param>
+    /// <param name="request">The entry's actions. Do not modify their objects after the call.</param>
+    /// <param name="rejection">The reason the entry was rejected, or null if it was applied.</param>
     /// <returns>The state after the entry.</returns>
     public StoreView Apply(ulong index, InternalRaftRequest request, out string? rejection)
     {
@@ -104,18 +104,17 @@ public sealed class StoreView : StoreReader
     }
 
     /// <summary>
-    /// Finds the objects that differ from an earlier state. Use this method to continue after missed changes: it returns each changed
-    /// object once.
+    /// Computes the changes since an earlier view, reporting each changed object once. Use this method to catch up after missing changes.
     /// </summary>
     /// <remarks>
-    /// Two states of one <see cref="StoreWriter"/> share everything that did not change between them. This method skips the shared parts.
-    /// So the time depends on the number of changes, not on the number of objects.
+    /// Views from the same <see cref="StoreWriter"/> share unchanged data, which this method skips, so its cost depends on the number of
+    /// changes rather than the number of objects.
     /// </remarks>
     /// <param name="earlier">The earlier state.</param>
     /// <param name="kinds">The kinds of objects to compare.</param>
     /// <returns>
-    /// The changes, in the order of <paramref name="kinds"/>, then in the order of <see cref="StoreReader.All"/>. They are calculated while
-    /// you enumerate them, so a long list needs no memory. An object that was removed and created again is an update.
+    /// The changes, in <paramref name="kinds"/> order, then in <see cref="StoreReader.All"/> order. They are computed lazily, without
+    /// buffering. An object that was removed and recreated appears as an update.
     /// </returns>
     public IEnumerable<StoreChange> ChangesSince(StoreView earlier, IReadOnlyCollection<ObjectKind> kinds)
     {
@@ -154,8 +153,8 @@ public sealed class StoreView : StoreReader
     }
 
     /// <summary>
-    /// Creates a snapshot with all objects. The snapshot shares its objects with the store: do not modify them. A snapshot of more than
-    /// 2 GiB cannot be converted to bytes, because protobuf libraries have this limit.
+    /// Creates a snapshot of all objects. The objects are shared with the store and must not be modified. Protobuf cannot serialize a
+    /// snapshot larger than 2 GiB.
     /// </summary>
     public StoreSnapshot ToSnapshot()
     {

@@ -11,16 +11,17 @@ using Swarm.Store.Writer;
 namespace Swarm.Store;
 
 /// <summary>
-/// The only writer of a manager's store. Runs commands and controllers, and writes their changes to the log. Thread-safe.
+/// The single writer for a manager's store. It runs commands and controllers and appends their changes to the log. This type is
+/// thread-safe.
 /// </summary>
 /// <remarks>
-/// Commands and controllers work on Head, the state that also includes uncommitted writes. Turns and log entries have a limited size. All
-/// others read <see cref="Committed"/> and <see cref="Feed"/>. The result of a command waits until the last log entry that it can depend on
-/// is committed.
+/// The writer works in bounded batches called turns, and limits the size of each log entry. Commands and controllers see Head, the state
+/// including uncommitted writes; all other code reads <see cref="Committed"/> and <see cref="Feed"/>. A command completes only after every
+/// log entry it may depend on has committed.
 /// </remarks>
 public sealed class StoreWriter : IAsyncDisposable
 {
-    // Smaller steps of the clock only make a delay a little longer or shorter.
+    // Smaller clock jumps are ignored, since they only slightly lengthen or shorten delays.
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ClockCheckPeriod = TimeSpan.FromSeconds(30);
 
@@ -43,14 +44,12 @@ public sealed class StoreWriter : IAsyncDisposable
     private int _started;
 
     /// <summary>Creates a writer. Call <see cref="Start"/> to connect it to the log.</summary>
-    /// <param name="options">The limits. The writer copies them.</param>
-    /// <param name="proposer">The log.</param>
-    /// <param name="controllers">
-    /// Functions that create the controllers of a leadership term, in the order in which the controllers run.
-    /// </param>
-    /// <param name="mailbox">The mailbox in which the writer runs. The writer also uses its clock.</param>
-    /// <param name="seed">The seed of all random number streams. The same seed and the same inputs have the same result.</param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <param name="options">The writer options, which are copied.</param>
+    /// <param name="proposer">The log to append to.</param>
+    /// <param name="controllers">Factories that create the controllers for each leadership term, in execution order.</param>
+    /// <param name="mailbox">The mailbox that runs the writer and provides its clock.</param>
+    /// <param name="seed">The seed for all random number streams. The same seed and inputs always produce the same result.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public StoreWriter(
         StoreWriterOptions options,
         IProposer proposer,
@@ -91,20 +90,24 @@ public sealed class StoreWriter : IAsyncDisposable
         _timer = new MailboxTimer(mailbox, () => _clock.Stamp, Pump);
     }
 
-    /// <summary>Occurs when this manager started or stopped leading. At the start, Head and the controllers are ready.</summary>
-    /// <remarks>Handlers run in the writer's mailbox. They must return immediately and must not throw.</remarks>
+    /// <summary>
+    /// Occurs when this manager gains or loses leadership. On gaining it, Head and the controllers are already initialized.
+    /// </summary>
+    /// <remarks>Handlers run on the writer's mailbox and must not block or throw.</remarks>
     public event EventHandler<LeadershipChangedEventArgs>? LeadershipChanged;
 
     /// <summary>Gets or sets a callback that receives each state just before it becomes <see cref="Committed"/>.</summary>
-    /// <remarks>Only for other Swarm packages. Set it before <see cref="Start"/>. It must not block or throw.</remarks>
+    /// <remarks>
+    /// Intended for use by other Swarm packages only. Set the callback before calling <see cref="Start"/>. It must not block or throw.
+    /// </remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action<StoreView>? BeforePublish { get; set; }
 
     /// <summary>Gets the logger for errors and leadership changes. By default, nothing is logged.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 
-    /// <summary>Gets the source of the time that commands and controllers see. Default: the clock of the mailbox.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the time provider for commands and controllers. The default is the mailbox's clock.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public TimeProvider Clock
     {
@@ -116,25 +119,25 @@ public sealed class StoreWriter : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the latest committed state. Costs one pointer read.</summary>
+    /// <summary>Gets the latest committed state with a single reference read.</summary>
     public StoreView Committed => Volatile.Read(ref _committed);
 
-    /// <summary>Gets the feed of all changes of <see cref="Committed"/>.</summary>
+    /// <summary>Gets the feed of changes to <see cref="Committed"/>.</summary>
     public ChangeFeed Feed { get; }
 
-    /// <summary>Gets whether this manager leads and accepts commands.</summary>
+    /// <summary>Gets whether this manager is the leader and is accepting commands.</summary>
     public bool IsLeading => LeadingTerm != 0;
 
-    /// <summary>Gets the number of the current leadership term, or 0 if this manager does not lead.</summary>
+    /// <summary>Gets the current leadership term, or 0 if this manager is not the leader.</summary>
     public ulong LeadingTerm => Volatile.Read(ref _term);
 
-    /// <summary>Gets the counters after the last step of the writer.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the most recent snapshot of the writer's counters.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public WriterCounters Counters => Volatile.Read(ref _counters);
 
-    /// <summary>Starts to receive events from the log.</summary>
-    /// <exception cref="InvalidOperationException">The writer is already started.</exception>
+    /// <summary>Starts receiving events from the log.</summary>
+    /// <exception cref="InvalidOperationException">The writer has already been started.</exception>
     public void Start()
     {
         if (Interlocked.Exchange(ref _started, 1) != 0)
@@ -149,16 +152,16 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="name">A short name for logs.</param>
     /// <param name="command">
-    /// Reads and writes the store. It may run twice, so it must have no other effects. If it throws, the command fails and nothing is
-    /// written. It returns a function that creates the result from the committed state after the command's log entry. This state can
-    /// include later changes of the same entry: a new object can already be removed.
+    /// The transaction body. It may run twice, so it must have no side effects outside the store. If it throws, the command fails and
+    /// nothing is written. It returns a function that builds the result once the command's log entry commits. That function also sees later
+    /// changes in the same entry, so a newly created object may already be gone.
     /// </param>
-    /// <param name="cancellationToken">Cancels the wait. The command still runs if its turn has started.</param>
-    /// <returns>The result, after the last log entry that it can depend on is committed.</returns>
+    /// <param name="cancellationToken">Cancels the wait. The command still runs if the writer has already picked it up.</param>
+    /// <returns>The result, once every log entry it may depend on has committed.</returns>
     /// <exception cref="SwarmException">
-    /// The error that the command threw. <see cref="SwarmErrorCode.NotLeader"/>: nothing was changed.
-    /// <see cref="SwarmErrorCode.OutcomeUnknown"/>: leadership ended while the change was in flight.
-    /// <see cref="SwarmErrorCode.ResourceExhausted"/>: the change is larger than a log entry can be, or the queue is full.
+    /// Thrown by the command, or by the writer with one of these codes. <see cref="SwarmErrorCode.NotLeader"/>: nothing was changed.
+    /// <see cref="SwarmErrorCode.OutcomeUnknown"/>: leadership was lost while the change was in flight.
+    /// <see cref="SwarmErrorCode.ResourceExhausted"/>: the change exceeds the maximum log entry size, or the queue is full.
     /// </exception>
     public Task<T> SubmitAsync<T>(
         string name,
@@ -173,11 +176,11 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <summary>Runs a command without a result.</summary>
     /// <param name="name">A short name for logs.</param>
     /// <param name="command">
-    /// Reads and writes the store. It may run twice, so it must have no other effects. If it throws, the command fails and nothing is
-    /// written.
+    /// The transaction body. It may run twice, so it must have no side effects outside the store. If it throws, the command fails and
+    /// nothing is written.
     /// </param>
-    /// <param name="cancellationToken">Cancels the wait. The command still runs if its turn has started.</param>
-    /// <returns>A task that completes after the last log entry that the command can depend on is committed.</returns>
+    /// <param name="cancellationToken">Cancels the wait. The command still runs if the writer has already picked it up.</param>
+    /// <returns>A task that completes once every log entry the command may depend on has committed.</returns>
     /// <exception cref="SwarmException">The same errors as for the other overload.</exception>
     public Task SubmitAsync(string name, Action<IStoreTransaction> command, CancellationToken cancellationToken = default)
     {
@@ -194,15 +197,15 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 
     /// <summary>
-    /// Appends an entry that does not belong to the store, for example a membership change. All entries of a leader must pass through the
-    /// writer, because object versions are log indexes.
+    /// Appends a non-store entry, such as a membership change. The leader must route every entry through the writer, because object
+    /// versions are log indexes.
     /// </summary>
     /// <param name="name">A short name for logs.</param>
-    /// <param name="payload">The content for the proposer. The proposer must report this entry without a request.</param>
+    /// <param name="payload">The content to pass to the proposer, which must report the entry with a null request.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The index of the entry, after the entry is committed.</returns>
+    /// <returns>The entry's index, once it has committed.</returns>
     /// <exception cref="SwarmException">The same errors as for <c>SubmitAsync</c>.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ulong> AppendAsync(string name, object payload, CancellationToken cancellationToken = default)
     {
@@ -211,10 +214,10 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 
     /// <summary>
-    /// Rejects new commands in this leadership term and waits for the entries in flight. Use it before a transfer of leadership.
+    /// Rejects new commands for the rest of the term and waits for in-flight entries. Call this before transferring leadership.
     /// </summary>
     /// <returns>A task that completes when nothing is in flight, or when the term has ended.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task DrainAsync()
     {
@@ -228,19 +231,22 @@ public sealed class StoreWriter : IAsyncDisposable
         return done.Task;
     }
 
-    /// <summary>Reads the derived data of a controller between two turns. It can contain changes that are not committed yet.</summary>
+    /// <summary>Reads a controller's derived data between turns. The data may reflect uncommitted changes.</summary>
     /// <typeparam name="TController">The type of the controller.</typeparam>
-    /// <typeparam name="T">The type of the result. It must not refer to data that the controller changes.</typeparam>
-    /// <param name="read">Gets the controller, or null if this manager does not lead, and its state. All writes wait for it, so it must be short.</param>
-    /// <returns>The result or the exception of <paramref name="read"/>.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <typeparam name="T">The result type. The result must not reference data that the controller mutates.</typeparam>
+    /// <param name="read">
+    /// A callback that receives the controller (null if this manager is not the leader) and the store state. It blocks all writes, so it
+    /// must return quickly.
+    /// </param>
+    /// <returns>A task that completes with the outcome of <paramref name="read"/>.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<T> InspectAsync<TController, T>(Func<TController?, IStoreReader, T> read)
         where TController : class, IController =>
         _mailbox.InvokeAsync(() => read(_machine.FindController<TController>(), _machine.Head ?? Committed));
 
     /// <summary>Runs all controllers in the next turn, even if nothing changed.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Wake() =>
         _mailbox.Post(() =>
@@ -249,8 +255,8 @@ public sealed class StoreWriter : IAsyncDisposable
             Pump();
         });
 
-    /// <summary>Stops the writer: waiting commands fail, and the feed ends. Does not stop the proposer.</summary>
-    /// <returns>A task that completes when all commands have a result.</returns>
+    /// <summary>Stops the writer, failing pending commands and completing the feed. Does not stop the proposer.</summary>
+    /// <returns>A task that completes once all commands have succeeded or failed.</returns>
     public ValueTask DisposeAsync() =>
         new(
             _mailbox.InvokeAsync(() =>
@@ -294,7 +300,7 @@ public sealed class StoreWriter : IAsyncDisposable
         return command.Result;
     }
 
-    // Runs after each input. The turn is posted instead of called, so that it includes all inputs that are already in the mailbox.
+    // Runs after each input. The turn is posted rather than run inline so that it batches all inputs already in the mailbox.
     private void Pump()
     {
         DateTimeOffset now = ReadClock();
@@ -323,7 +329,7 @@ public sealed class StoreWriter : IAsyncDisposable
         Pump();
     }
 
-    // Timers do not notice a step of the clock, and a quiet cluster has no other input.
+    // Poll for clock jumps: timers don't detect them, and nothing else wakes the writer in an idle cluster.
     private void PostClockCheck() =>
         _mailbox.Post(() =>
         {
@@ -356,7 +362,7 @@ public sealed class StoreWriter : IAsyncDisposable
 
     private void Flush()
     {
-        // The calls in this loop do not add outputs. If they cause inputs, these arrive later through the mailbox.
+        // Outputs can't change during enumeration, because any input these calls trigger arrives later through the mailbox.
         foreach (WriterOutput output in _machine.Outputs)
         {
             switch (output)
@@ -405,7 +411,7 @@ public sealed class StoreWriter : IAsyncDisposable
         _machine.Outputs.Clear();
     }
 
-    // Posts the events of the log to the mailbox, in order.
+    // Marshals log events to the writer's mailbox, preserving their order.
     private sealed class Listener(StoreWriter writer) : ILogListener
     {
         public void StartedLeading(ulong term, ulong lastIndex) =>
@@ -432,7 +438,7 @@ public sealed class StoreWriter : IAsyncDisposable
     }
 }
 
-/// <summary>The log messages of the store. Users filter by event ids and names: add new events, but do not change existing ones.</summary>
+/// <summary>Store log messages. Users filter by event ID and name, so do not change existing events.</summary>
 internal static partial class StoreLog
 {
     [LoggerMessage(EventId = 301, Level = LogLevel.Information, Message = "This manager {Event} leading in term {Term}")]

@@ -3,51 +3,51 @@ using System.ComponentModel;
 
 namespace Swarm.Store;
 
-/// <summary>The limits of a writer.</summary>
+/// <summary>Options for <c>StoreWriter</c>.</summary>
 public sealed class StoreWriterOptions
 {
-    /// <summary>Gets or sets the maximum number of commands in one turn.</summary>
-    /// <value>1 … 1,000,000; default 256.</value>
+    /// <summary>Gets or sets the maximum number of commands per turn (one pass of the writer loop).</summary>
+    /// <value>From 1 to 1,000,000. The default is 256.</value>
     public int MaxCommandsPerTurn { get; set; } = 256;
 
     /// <summary>
-    /// Gets or sets the number of writes after which a controller must wait for the next turn. The last transaction can exceed this limit.
-    /// A controller also waits after it has added 512 KiB to the log.
+    /// Gets or sets the number of writes a controller can make per turn. Its last transaction may exceed the limit. A controller also
+    /// yields once it has added 512 KiB to the log.
     /// </summary>
-    /// <value>1 … 1,000,000; default 1,000.</value>
+    /// <value>From 1 to 1,000,000. The default is 1,000.</value>
     public int MaxWritesPerController { get; set; } = 1_000;
 
-    /// <summary>Gets or sets the maximum size of a serialised log entry, in bytes.</summary>
-    /// <value>1 KiB … 1.5 MiB (the limit of SwarmKit); default 1 MiB.</value>
+    /// <summary>Gets or sets the maximum size of a serialized log entry, in bytes.</summary>
+    /// <value>From 1 KiB to 1.5 MiB (SwarmKit's limit). The default is 1 MiB.</value>
     public int MaxEntryBytes { get; set; } = 1024 * 1024;
 
     /// <summary>
-    /// Gets or sets the maximum number of entries in flight: proposed but not committed. At this limit, new commands wait in the queue.
+    /// Gets or sets the maximum number of proposed but uncommitted entries. When the limit is reached, new commands stay queued.
     /// </summary>
-    /// <value>1 … 10,000; default 64.</value>
+    /// <value>From 1 to 10,000. The default is 64.</value>
     public int MaxEntriesInFlight { get; set; } = 64;
 
-    /// <summary>Gets or sets the maximum number of commands in the queue. At this limit, the writer rejects new commands.</summary>
-    /// <value>1 … 10,000,000; default 10,000.</value>
+    /// <summary>Gets or sets the maximum number of queued commands. New commands are rejected while the queue is full.</summary>
+    /// <value>From 1 to 10,000,000. The default is 10,000.</value>
     public int MaxQueuedCommands { get; set; } = 10_000;
 
     /// <summary>
-    /// For tests: gets or sets whether the writer detects modified objects. If someone modified a stored object, the program ends with an
-    /// error. This option is slow: it serialises each written object, and all objects after every 64 entries.
+    /// Gets or sets whether the writer terminates the process when it detects that a stored object was mutated. This is slow and intended
+    /// for tests: it serializes each object on write, and all objects every 64 entries.
     /// </summary>
-    /// <value>Default false.</value>
+    /// <value>The default is false.</value>
     public bool DetectMutation { get; set; }
 
     /// <summary>
-    /// For tests: gets or sets whether the writer verifies each entry before it proposes the entry. It applies the serialised entry to the
-    /// previous state and compares the result with the leader's state.
+    /// Gets or sets whether the writer verifies each entry before proposing it, by applying the serialized entry to the previous state and
+    /// comparing the result with the leader's state. Intended for tests.
     /// </summary>
-    /// <value>Default false.</value>
+    /// <value>The default is false.</value>
     public bool VerifyEntries { get; set; }
 
-    /// <summary>Checks the values of all options.</summary>
-    /// <exception cref="ArgumentException">A value is out of its range.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {

@@ -4,40 +4,44 @@ using System.ComponentModel;
 
 namespace Swarm.Store.Internal;
 
-/// <summary>The counters of a writer since its creation. Immutable.</summary>
+/// <summary>An immutable snapshot of a writer's cumulative counters.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record WriterCounters
 {
     /// <summary>Gets the number of turns in which commands or controllers ran.</summary>
     public long Turns { get; internal init; }
 
-    /// <summary>Gets the number of commands that succeeded on Head. Their writes may not be committed yet.</summary>
+    /// <summary>Gets the number of commands that ran successfully. Their writes may not be committed yet.</summary>
     public long CommandsAccepted { get; internal init; }
 
-    /// <summary>Gets the number of commands that were rejected on Head.</summary>
+    /// <summary>Gets the number of commands that ran and were rejected.</summary>
     public long CommandsRejected { get; internal init; }
 
     /// <summary>Gets the number of proposed entries.</summary>
     public long EntriesProposed { get; internal init; }
 
-    /// <summary>Gets the number of committed entries, including the entries of other leaders.</summary>
+    /// <summary>Gets the number of committed entries, including those proposed by other leaders.</summary>
     public long EntriesCommitted { get; internal init; }
 
-    /// <summary>Gets the number of committed entries without effect, because they broke a rule of the store. Should be 0.</summary>
+    /// <summary>
+    /// Gets the number of committed entries that were ignored because they violated a store constraint. This should be 0.
+    /// </summary>
     public long EntriesRejected { get; internal init; }
 
     /// <summary>
-    /// Gets the number of errors that should never occur, such as entries without effect, transactions that are too large, and failed
-    /// controllers. Should be 0. Warnings also count, for example for a network without free addresses. The log contains the details.
+    /// Gets the number of unexpected errors, such as rejected entries, oversized transactions and controller failures, plus warnings such
+    /// as address exhaustion. This should be 0; see the logs for details.
     /// </summary>
     public long Errors { get; internal init; }
 
     /// <summary>Gets the number of changes that commands made.</summary>
     public long CommandWrites { get; internal init; }
 
-    /// <summary>Gets the number of changes that each controller made, by the name of the controller.</summary>
+    /// <summary>Gets the number of changes made by each controller, keyed by controller name.</summary>
     public IReadOnlyDictionary<string, long> ControllerWrites { get; internal init; } = ReadOnlyDictionary<string, long>.Empty;
 
-    /// <summary>Gets whether the writer is idle: nothing is queued or in flight. Only a new command or a timer can cause writes.</summary>
+    /// <summary>
+    /// Gets whether the writer has nothing queued or in flight, and won't write until a command arrives or a timer fires.
+    /// </summary>
     public bool IsIdle { get; internal init; }
 }

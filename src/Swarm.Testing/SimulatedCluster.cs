@@ -21,8 +21,8 @@ using Swarm.Store.Internal;
 namespace Swarm.Testing;
 
 /// <summary>
-/// A complete cluster in one thread with simulated time. It has one manager and any number of workers, which run the same code as real nodes.
-/// Tests can crash nodes and cut links. The same seed gives the same run. Not thread-safe.
+/// A deterministic, single-threaded cluster that runs real node code in simulated time, with one manager and any number of workers. Tests
+/// can crash nodes and cut network links, and the same seed reproduces the same run. This type is not thread-safe.
 /// </summary>
 public sealed class SimulatedCluster
 {
@@ -39,9 +39,9 @@ public sealed class SimulatedCluster
     private readonly Mailbox _supervisor;
     private SwarmManager _manager = null!;
 
-    /// <summary>Creates a cluster. <see cref="Start"/> starts its nodes.</summary>
-    /// <param name="options">The options; null for the defaults.</param>
-    /// <param name="loggers">The factory for the loggers of the nodes; null for no logs.</param>
+    /// <summary>Creates a cluster. Call <see cref="Start"/> to start its nodes.</summary>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <param name="loggers">The logger factory for the nodes, or null to disable logging.</param>
     public SimulatedCluster(SimulatedClusterOptions? options = null, ILoggerFactory? loggers = null)
     {
         _options = options ?? new SimulatedClusterOptions();
@@ -62,13 +62,13 @@ public sealed class SimulatedCluster
         }
     }
 
-    /// <summary>Gets the simulation, which has the clock and all events.</summary>
+    /// <summary>Gets the event loop that drives the simulation and its clock.</summary>
     public SimulationLoop Loop { get; }
 
     /// <summary>Gets the simulated network.</summary>
     public SimulatedNetwork Network { get; }
 
-    /// <summary>Gets the tasks that really run.</summary>
+    /// <summary>Gets the workload that tracks which tasks are actually running.</summary>
     public TestWorkload Workload { get; } = new();
 
     /// <summary>Gets all nodes. The first node is the manager.</summary>
@@ -83,11 +83,13 @@ public sealed class SimulatedCluster
     /// <summary>Gets the counters of the manager's writer.</summary>
     internal WriterCounters Counters => _manager.Writer.Counters;
 
-    /// <summary>Gets a client of the manager, which is replaced when the manager restarts. Use <see cref="Call{T}"/> for its calls, because they need simulated time.</summary>
+    /// <summary>
+    /// Gets a client connected to the manager. It is replaced when the manager restarts. Wrap its calls in <see cref="Call{T}"/> so that
+    /// simulated time advances.
+    /// </summary>
     public SwarmClient Client { get; private set; } = null!;
 
-    /// <summary>Starts the manager and the workers, and runs the simulation until all nodes are READY. The network has no faults during the
-    /// start.</summary>
+    /// <summary>Starts all nodes and runs the simulation until they are READY. Network faults are disabled during startup.</summary>
     /// <exception cref="InvalidOperationException">The nodes were not READY within 10 minutes of simulated time.</exception>
     public void Start()
     {
@@ -117,9 +119,9 @@ public sealed class SimulatedCluster
         return node;
     }
 
-    /// <summary>Cuts the power of a node. Its in-process tasks end. A manager can lose the entries that it has not committed yet.</summary>
+    /// <summary>Simulates a power failure on a node. Its in-process tasks die, and a manager may lose uncommitted entries.</summary>
     /// <param name="node">A running node.</param>
-    /// <exception cref="InvalidOperationException">The node does not run.</exception>
+    /// <exception cref="InvalidOperationException">The node is not running.</exception>
     public void Crash(SimulatedClusterNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -139,7 +141,7 @@ public sealed class SimulatedCluster
         Workload.Crash(node.Name);
     }
 
-    /// <summary>Starts a crashed node again, with the content of its disk. For the manager, runs the simulation until it leads.</summary>
+    /// <summary>Restarts a crashed node from its disk. For the manager, runs the simulation until it regains leadership.</summary>
     /// <param name="node">A crashed node.</param>
     public void Restart(SimulatedClusterNode node)
     {
@@ -156,19 +158,19 @@ public sealed class SimulatedCluster
 
     /// <summary>Starts a call and runs the simulation until the call is complete.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="call">The call, usually of <see cref="Client"/>.</param>
+    /// <param name="call">The call, typically made on <see cref="Client"/>.</param>
     /// <returns>The result of the call.</returns>
     public T Call<T>(Func<Task<T>> call) => Loop.Run(_operator, call, CallTimeout);
 
     /// <summary>Starts a call without a result, and runs the simulation until the call is complete.</summary>
-    /// <param name="call">The call, usually of <see cref="Client"/>.</param>
+    /// <param name="call">The call, typically made on <see cref="Client"/>.</param>
     public void Call(Func<Task> call) => Loop.Run(_operator, call, CallTimeout);
 
     /// <summary>
-    /// Schedules that the manager loses its leadership. Shortly after that, it becomes the leader again. Entries in flight can be
-    /// committed after their callers have received <see cref="SwarmErrorCode.OutcomeUnknown"/>.
+    /// Schedules the manager to step down, after which it is soon reelected. In-flight entries may still commit after their callers receive
+    /// <see cref="SwarmErrorCode.OutcomeUnknown"/>.
     /// </summary>
-    /// <param name="after">The simulated time until the manager loses its leadership.</param>
+    /// <param name="after">The simulated delay before the manager steps down.</param>
     public void LoseLeadership(TimeSpan after) =>
         _supervisor.Post(async () =>
         {
@@ -177,23 +179,22 @@ public sealed class SimulatedCluster
             _manager.Consensus.StepDown();
         });
 
-    /// <summary>Gets how often the manager crashed or lost its leadership while it was writing.</summary>
+    /// <summary>Gets the number of times the manager crashed or lost leadership while writing.</summary>
     public int InterruptedWrites { get; private set; }
 
     /// <summary>
-    /// Checks whether the cluster is converged. Then each service has all its tasks running, the manager knows them as RUNNING, and no
-    /// other task runs.
+    /// Determines whether the cluster has converged: every desired task is running and reported as RUNNING, and no other tasks are running.
     /// </summary>
-    /// <returns>True if the cluster is converged.</returns>
+    /// <returns>True if the cluster has converged.</returns>
     public bool IsConverged() => ClusterInvariants.FindDifference(State, Workload) is null;
 
-    /// <summary>Runs the simulation until the cluster is converged.</summary>
+    /// <summary>Runs the simulation until the cluster converges.</summary>
     /// <param name="timeout">The maximum simulated time.</param>
     /// <exception cref="InvalidOperationException">The cluster did not converge in time. The message names the first
     /// difference.</exception>
     public void Converge(TimeSpan timeout)
     {
-        // A full check after each of a million steps would take too long. So the check runs only after a change.
+        // Check only after a change, because a full check at each of a million steps would be too slow.
         (StoreView State, long Workload) checkedState = default;
         bool LooksConverged()
         {
@@ -245,7 +246,7 @@ public sealed class SimulatedCluster
         RestartIfStartFails(node, node.Host!, started);
     }
 
-    // Only the thread of the log waits for the disk. The result is an error number, so 0 means success.
+    // Simulates disk latency for the Raft log thread only. Returns an errno value, where 0 means success.
     private int DelayLog(DiskOperation operation, string path, long offset)
     {
         bool isLog = SynchronizationContext.Current is Mailbox mailbox && mailbox.Name == $"{Manager.Name}/raft-log";
@@ -306,7 +307,7 @@ public sealed class SimulatedCluster
                 {
                     LogOptions = static path => new RaftDiskOptions { Directory = path, SegmentBytes = 64 * 1024 },
                 },
-                // The only manager sends no heartbeats. Fewer ticks make hours of simulated time cheap.
+                // A lone manager sends no heartbeats, so tick less often to keep long simulations fast.
                 Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
                 Manager = manager,
                 Agent = new SwarmAgentOptions { VolumePlugins = _options.Storage?.CreatePlugins(node.Name), VolumeDirectory = "/volumes" },
@@ -316,8 +317,7 @@ public sealed class SimulatedCluster
         return node.Node.StartAsync();
     }
 
-    // Restarts a worker that could not reach its manager, as a service manager such as systemd does. Any other error at the start fails the
-    // simulation.
+    // Restarts a worker that couldn't reach the manager, as systemd would. Any other startup error fails the simulation.
     private void RestartIfStartFails(SimulatedClusterNode node, SimulatedHost host, Task started) =>
         host.Create("watch")
             .Post(async () =>

@@ -7,7 +7,7 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Testing;
 
-/// <summary>A node of a <see cref="SimulatedCluster"/>, with the data that survives a crash.</summary>
+/// <summary>A node in a <see cref="SimulatedCluster"/>, including the state that survives a crash.</summary>
 public sealed class SimulatedClusterNode
 {
     internal SimulatedClusterNode(int index, ulong seed)
@@ -20,16 +20,16 @@ public sealed class SimulatedClusterNode
     /// <summary>Gets the name of the node.</summary>
     public string Name { get; }
 
-    /// <summary>Gets the address that the node uses as a manager, as host:port.</summary>
+    /// <summary>Gets the host:port address the node listens on when it is a manager.</summary>
     public string Address { get; }
 
-    /// <summary>Gets whether the node runs.</summary>
+    /// <summary>Gets whether the node is running.</summary>
     public bool IsUp => Host is { Crashed: false };
 
-    /// <summary>Gets the simulated machine since the last start of the node; null before the first start.</summary>
+    /// <summary>Gets the simulated machine from the node's most recent start, or null if it has never started.</summary>
     public SimulatedHost? Host { get; internal set; }
 
-    /// <summary>Gets the node since its last start; null before the first start.</summary>
+    /// <summary>Gets the most recently started node instance, or null if it has never started.</summary>
     public SwarmNode? Node { get; internal set; }
 
     internal InMemoryNodeIdentityStore Identity { get; } = new();

@@ -8,49 +8,51 @@ namespace Swarm.Testing;
 /// <summary>Options for a <see cref="SimulatedCluster"/>.</summary>
 public sealed class SimulatedClusterOptions
 {
-    /// <summary>The seed of all random numbers. The same seed gives the same run.</summary>
-    /// <value>Default: 1.</value>
+    /// <summary>Gets or sets the random seed. The same seed reproduces the same run.</summary>
+    /// <value>The default is 1.</value>
     public ulong Seed { get; set; } = 1;
 
-    /// <summary>The number of workers. The cluster also has one manager, which runs tasks too.</summary>
-    /// <value>Default: 2. Range: 0 … 1000.</value>
+    /// <summary>Gets or sets the number of workers. The cluster's single manager also runs tasks.</summary>
+    /// <value>From 0 to 1,000. The default is 2.</value>
     public int Workers { get; set; } = 2;
 
-    /// <summary>The delays and faults of the network after the start of the cluster.</summary>
-    /// <value>Default: delays of 0.1 to 5 ms, no losses.</value>
+    /// <summary>Gets or sets the network latency and faults that apply once the cluster has started.</summary>
+    /// <value>The default is 0.1 to 5 ms of latency with no message loss.</value>
     public SimulatedNetworkOptions Network { get; set; } = new();
 
-    /// <summary>The maximum time that the disk of the manager is busy after a write. Later writes wait in the meantime.</summary>
-    /// <value>Default: 0.</value>
+    /// <summary>Gets or sets the maximum time the manager's disk stays busy after a write, blocking later writes.</summary>
+    /// <value>The default is zero.</value>
     public TimeSpan MaxCommitDelay { get; set; }
 
     /// <summary>
-    /// The maximum difference between the clock of a worker and the clock of the manager, in both directions. Each start of a worker selects a
-    /// new difference.
+    /// Gets or sets the maximum clock skew between a worker and the manager, in either direction. A worker gets a new random offset each
+    /// time it starts.
     /// </summary>
-    /// <value>Default: 0. At most 1 h, because certificates are valid from one hour before their issue.</value>
+    /// <value>The default is zero. The maximum is 1 hour, because certificates are backdated by that much.</value>
     public TimeSpan MaxClockOffset { get; set; }
 
-    /// <summary>The storage system for cluster volumes. Each node has its plugin, and the name of the node is also its id there.</summary>
-    /// <value>Default: null. Then the cluster has no volumes.</value>
+    /// <summary>
+    /// Gets or sets the storage system for cluster volumes. Every node gets its plugin and is identified to it by node name.
+    /// </summary>
+    /// <value>The default is null, which disables volumes.</value>
     public SimulatedStorage? Storage { get; set; }
 
-    /// <summary>The generic resources of each node, for example <c>gpu=a,gpu=b</c> or <c>license=3</c>.</summary>
-    /// <value>Default: none.</value>
+    /// <summary>Gets or sets each node's generic resources, such as <c>gpu=a,gpu=b</c> or <c>license=3</c>.</summary>
+    /// <value>Empty by default.</value>
     public IReadOnlyList<string> GenericResources { get; set; } = [];
 
-    /// <summary>The CPUs of each node, in billionths of a CPU. With 0, tasks with CPU reservations cannot run.</summary>
-    /// <value>Default: 1000 CPUs.</value>
+    /// <summary>Gets or sets each node's CPU capacity, in billionths of a CPU. If 0, tasks that reserve CPU cannot run.</summary>
+    /// <value>The default is 1,000 CPUs.</value>
     public long NanoCpus { get; set; } = 1_000_000_000_000;
 
-    /// <summary>The memory of each node, in bytes.</summary>
-    /// <value>Default: 1 TiB.</value>
+    /// <summary>Gets or sets each node's memory, in bytes.</summary>
+    /// <value>The default is 1 TiB.</value>
     public long MemoryBytes { get; set; } = 1L << 40;
 
-    /// <summary>Creates more executors at each start of a node, from its name and its clock.</summary>
+    /// <summary>Creates additional executors each time a node starts, given its name and clock.</summary>
     internal Func<string, TimeProvider, IExecutor[]> CreateExecutors { get; set; } = static (_, _) => [];
 
-    /// <summary>Whether those executors come before the in-process executor, and so are asked about each task first.</summary>
+    /// <summary>Whether executors from <c>CreateExecutors</c> take precedence over the in-process executor.</summary>
     internal bool PrefersCreatedExecutors { get; set; }
 
     internal IReadOnlyList<Func<IController>> Controllers { get; set; } = [];

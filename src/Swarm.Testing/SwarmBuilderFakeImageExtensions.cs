@@ -12,7 +12,7 @@ public static class SwarmBuilderFakeImageExtensions
     /// Runs a delegate in place of an image, for runs, sandboxes and services. This replaces an earlier <c>UseDockerExecutor</c>, so images
     /// without a delegate fail to start.
     /// </summary>
-    /// <param name="builder">The node.</param>
+    /// <param name="builder">The node builder.</param>
     /// <param name="image">The image, such as <c>python:3.13</c>. If it is registered twice, the last delegate wins.</param>
     /// <param name="program">
     /// Runs each container's main program and each command, and returns the exit code. Calls can overlap. An exception is written to

@@ -20,14 +20,16 @@ using Swarm.Testing;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Prepares an application with <c>AddSwarmNode</c> for a test, for example with <c>WebApplicationFactory</c>.</summary>
+/// <summary>
+/// Extension methods for testing applications that use <c>AddSwarmNode</c>, for example with <c>WebApplicationFactory</c>.
+/// </summary>
 public static class SwarmTestServiceCollectionExtensions
 {
     /// <summary>
-    /// Lets the jobs of an application go to <see cref="FakeJobs"/>, which you then get from its services. The application starts no node, so
-    /// it needs no directory and no port. Call it before or after <c>AddSwarmNode</c>.
+    /// Redirects the application's jobs to <see cref="FakeJobs"/>, which tests can resolve from the service provider. No node is started,
+    /// so no state directory or port is needed. Can be called before or after <c>AddSwarmNode</c>.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
+    /// <param name="services">The service collection.</param>
     public static IServiceCollection AddFakeJobs(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -39,15 +41,15 @@ public static class SwarmTestServiceCollectionExtensions
     }
 
     /// <summary>
-    /// Makes the node a new cluster of its own, in memory: it has no peers, ports or files. The start of the host ends when the node is
-    /// ready. Call this after <c>AddSwarmNode</c>, for example in <c>ConfigureTestServices</c>.
+    /// Runs the node as an in-memory, single-node cluster with no peers, ports or files. Host startup completes once the node is ready.
+    /// Call this after <c>AddSwarmNode</c>, for example in <c>ConfigureTestServices</c>.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="clock">Becomes the <see cref="TimeProvider"/> of the application. Default: the registered one.</param>
-    /// <exception cref="InvalidOperationException">The application has no node.</exception>
+    /// <param name="services">The service collection.</param>
+    /// <param name="clock">The <see cref="TimeProvider"/> to register for the application, or null to keep the existing one.</param>
+    /// <exception cref="InvalidOperationException"><c>AddSwarmNode</c> has not been called.</exception>
     /// <remarks>
-    /// Delays, retries, restarts, retention and schedules follow this clock. Raft, leases, certificates and timeouts use the real clock.
-    /// So a fake clock can stand still, or advance by a year.
+    /// Delays, retries, restarts, retention and schedules follow the application's clock. Raft, leases, certificates and timeouts use the
+    /// real clock, so a fake clock can safely stand still or jump ahead by a year.
     /// </remarks>
     public static IServiceCollection UseSwarmTestNode(this IServiceCollection services, TimeProvider? clock = null)
     {
@@ -75,12 +77,12 @@ public static class SwarmTestServiceCollectionExtensions
         services.AddSingleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore());
         services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(seed: 1)));
 
-        // The first filter adds the last handler.
+        // Register the filter first so that its handler comes last in the pipeline.
         services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>());
         services.RemoveAll<IManagerDiscovery>();
         services.PostConfigure<SwarmNodeOptions>(RunAlone);
 
-        // The node can start before the host, so its clock is set when it is created.
+        // Set the clock when the node is created, because the node may start before the host.
         ServiceDescriptor node = services.Last(static s => s.ServiceType == typeof(SwarmNode));
         services[services.IndexOf(node)] = ServiceDescriptor.Singleton(s => (SwarmNode)node.ImplementationFactory!(UseClock(s)));
         return services.AddHostedService(static s => new TestStart(s));

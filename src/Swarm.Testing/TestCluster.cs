@@ -20,12 +20,12 @@ using Swarm.Store;
 namespace Swarm.Testing;
 
 /// <summary>
-/// A cluster of real nodes inside the test process, with any number of managers. The nodes use real certificates, an in-memory network and
-/// disks in memory. Call one method at a time.
+/// An in-process test cluster of real nodes, with any number of managers. The nodes use real certificates with an in-memory network and
+/// disks. Do not call its methods concurrently.
 /// </summary>
 /// <remarks>
-/// The clock is the system clock or a fake clock. A fake clock moves only while a method of the cluster waits. For faults that a seed
-/// selects, use <see cref="SimulatedCluster"/>.
+/// The cluster runs on either the system clock or a fake clock, which advances only while a cluster method is waiting. For seeded fault
+/// injection, use <see cref="SimulatedCluster"/>.
 /// </remarks>
 public sealed class TestCluster : IAsyncDisposable
 {
@@ -57,15 +57,18 @@ public sealed class TestCluster : IAsyncDisposable
         _watch = new TestClusterWatch(() => FindLeader()?.Node!.Manager!.Writer, Workload);
     }
 
-    /// <summary>The issuer of all test clusters and test nodes. Only our own tests replace it, on a system that cannot create its keys.</summary>
+    /// <summary>
+    /// The certificate issuer for all test clusters and nodes. Swarm's tests override it on platforms where the default issuer can't create
+    /// keys.
+    /// </summary>
     internal static CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
-    /// <summary>Gets all nodes, also those that do not run. At the start, the managers come first.</summary>
+    /// <summary>Gets all nodes, including stopped ones. The initial managers come first.</summary>
     public IReadOnlyList<TestClusterNode> Nodes => _nodes;
 
-    /// <summary>Gets the manager that leads the cluster.</summary>
+    /// <summary>Gets the current leader.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The cluster has no leader now. After a leader ended, <see cref="ConvergeAsync"/> waits for the next one.
+    /// The cluster currently has no leader. Use <see cref="ConvergeAsync"/> to wait for one to be elected.
     /// </exception>
     public TestClusterNode Leader =>
         FindLeader()
@@ -73,36 +76,36 @@ public sealed class TestCluster : IAsyncDisposable
             "The cluster has no leader now. Wait for the next one with ConvergeAsync or WaitUntilAsync. It needs a majority of the managers."
         );
 
-    /// <summary>Gets a client of the cluster. It calls the leader, or another running manager while there is no leader.</summary>
-    /// <value>Another client after the end of that manager. So read this property again for each call.</value>
-    /// <exception cref="InvalidOperationException">No manager runs.</exception>
+    /// <summary>Gets a client connected to the leader, or to another running manager if there is no leader.</summary>
+    /// <value>The client changes when its manager stops, so do not cache it.</value>
+    /// <exception cref="InvalidOperationException">No manager is running.</exception>
     public SwarmClient Client =>
         (FindLeader() ?? _nodes.Find(static n => n.Node?.Manager is not null))?.Node!.Client
         ?? throw new InvalidOperationException("No manager runs. Start one with StartAsync.");
 
-    /// <summary>Gets the running tasks of the services that <see cref="TestWorkload.Service"/> describes.</summary>
+    /// <summary>Gets the workload that tracks running tasks for services created with <see cref="TestWorkload.Service"/>.</summary>
     public TestWorkload Workload { get; } = new();
 
-    /// <summary>Gets the committed state of the cluster, as its leader knows it.</summary>
-    /// <exception cref="InvalidOperationException">The cluster has no leader now.</exception>
+    /// <summary>Gets the leader's view of the committed cluster state.</summary>
+    /// <exception cref="InvalidOperationException">The cluster currently has no leader.</exception>
     public StoreView State => Writer.Committed;
 
     /// <summary>Gets the leader's writer. Its commands bypass validation, so a test can arrange states that the API rejects.</summary>
-    /// <exception cref="InvalidOperationException">The cluster has no leader now.</exception>
+    /// <exception cref="InvalidOperationException">The cluster currently has no leader.</exception>
     public StoreWriter Writer => Leader.Node!.Manager!.Writer;
 
     /// <summary>Starts a cluster and waits until all its nodes are READY.</summary>
-    /// <param name="managers">The number of managers, at least 1. They run tasks too.</param>
+    /// <param name="managers">The number of managers, at least 1. Managers also run tasks.</param>
     /// <param name="workers">The number of workers.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <param name="cancellationToken">Cancels startup.</param>
     /// <returns>The running cluster.</returns>
-    /// <exception cref="TimeoutException">The nodes were not READY within 5 min.</exception>
+    /// <exception cref="TimeoutException">The nodes were not READY within 5 minutes.</exception>
     public static Task<TestCluster> StartAsync(int managers, int workers, CancellationToken cancellationToken = default) =>
         StartAsync(new TestClusterOptions { Managers = managers, Workers = workers }, cancellationToken);
 
     /// <summary>Starts a cluster and waits until all its nodes are READY.</summary>
-    /// <param name="options">The options; null for the defaults.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <param name="cancellationToken">Cancels startup.</param>
     /// <returns>The running cluster.</returns>
     /// <exception cref="TimeoutException">The nodes were not READY within <see cref="TestClusterOptions.StartTimeout"/>.</exception>
     public static async Task<TestCluster> StartAsync(TestClusterOptions? options = null, CancellationToken cancellationToken = default)
@@ -140,23 +143,23 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds a worker and waits until it has joined. The worker becomes READY soon after that.</summary>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <summary>Adds a worker and waits for it to join. It becomes READY shortly afterward.</summary>
+    /// <param name="cancellationToken">Cancels startup.</param>
     /// <returns>The new node.</returns>
     public Task<TestClusterNode> AddWorkerAsync(CancellationToken cancellationToken = default) =>
         AddAsync(_tokens.Worker, cancellationToken);
 
-    /// <summary>Adds a manager and waits until it has joined. The manager becomes READY soon after that.</summary>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <summary>Adds a manager and waits for it to join. It becomes READY shortly afterward.</summary>
+    /// <param name="cancellationToken">Cancels startup.</param>
     /// <returns>The new node.</returns>
     public Task<TestClusterNode> AddManagerAsync(CancellationToken cancellationToken = default) =>
         AddAsync(_tokens.Manager, cancellationToken);
 
-    /// <summary>Stops a node and its tasks, as when its program ends normally. The node tells the managers that it stops.</summary>
+    /// <summary>Gracefully shuts down a node and its tasks, notifying the managers.</summary>
     /// <param name="node">A running node.</param>
-    /// <param name="cancellationToken">Cancels the call only before it begins, so that no node stops partly.</param>
+    /// <param name="cancellationToken">Checked only before the operation begins, so that a node is never left partially stopped.</param>
     /// <returns>A task that completes when the node has stopped.</returns>
-    /// <exception cref="InvalidOperationException">The node does not run, or belongs to another cluster.</exception>
+    /// <exception cref="InvalidOperationException">The node is not running or belongs to another cluster.</exception>
     public async Task StopAsync(TestClusterNode node, CancellationToken cancellationToken = default)
     {
         SwarmNode running = RequireRunning(node);
@@ -167,13 +170,13 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Kills a node, as <c>kill -9</c> kills a process. Its in-process tasks end with it. Its disk keeps what was written. The managers
-    /// replace these tasks after about 1 s by the clock of the cluster. The node is DOWN after about 15 s.
+    /// Kills a node and its in-process tasks, like <c>kill -9</c>. Data already written to disk survives. In cluster time, the tasks are
+    /// replaced after about 1 second and the node is marked DOWN after about 15 seconds.
     /// </summary>
     /// <param name="node">A running node, for example <see cref="Leader"/>.</param>
-    /// <param name="cancellationToken">Cancels the call only before it begins, so that no node stops partly.</param>
-    /// <returns>A task that completes when no code of the node runs any longer.</returns>
-    /// <exception cref="InvalidOperationException">The node does not run, or belongs to another cluster.</exception>
+    /// <param name="cancellationToken">Checked only before the operation begins, so that a node is never left partially stopped.</param>
+    /// <returns>A task that completes once none of the node's code is running.</returns>
+    /// <exception cref="InvalidOperationException">The node is not running or belongs to another cluster.</exception>
     public async Task KillAsync(TestClusterNode node, CancellationToken cancellationToken = default)
     {
         RequireRunning(node);
@@ -185,15 +188,15 @@ public sealed class TestCluster : IAsyncDisposable
         node.Disk.KillProcess();
         node.Stopped();
 
-        // Executors can remember tasks of the killed node.
+        // Discard the executors, which may still hold the killed node's tasks.
         node.Executors = null;
     }
 
-    /// <summary>Starts a stopped or killed node again. The node keeps its identity and its role.</summary>
-    /// <param name="node">A node that does not run.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
-    /// <returns>A task that completes when the agent of the node runs.</returns>
-    /// <exception cref="InvalidOperationException">The node runs already, or belongs to another cluster.</exception>
+    /// <summary>Restarts a stopped or killed node with the same identity and role.</summary>
+    /// <param name="node">A stopped or killed node.</param>
+    /// <param name="cancellationToken">Cancels startup.</param>
+    /// <returns>A task that completes when the node's agent is running.</returns>
+    /// <exception cref="InvalidOperationException">The node is already running or belongs to another cluster.</exception>
     public Task StartAsync(TestClusterNode node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -203,8 +206,8 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Disconnects a node from all others. All messages from and to this node are lost, as with an unplugged cable. Its tasks continue to
-    /// run. <see cref="ConvergeAsync"/> then waits until other nodes run their replacements.
+    /// Partitions a node from the rest of the cluster, dropping all messages to and from it. Its tasks keep running, and
+    /// <see cref="ConvergeAsync"/> waits for them to be replaced on other nodes.
     /// </summary>
     public void Isolate(TestClusterNode node)
     {
@@ -212,16 +215,16 @@ public sealed class TestCluster : IAsyncDisposable
         _links.Isolate(node.Name);
     }
 
-    /// <summary>Connects all nodes again.</summary>
+    /// <summary>Reconnects all isolated nodes.</summary>
     public void Heal() => _links.Heal();
 
-    /// <summary>Advances a fake clock in steps of 250 ms. After each step, it waits until the cluster is idle.</summary>
-    /// <remarks>So each timer fires at its own time. The method does not wait for work that executors do outside of mailboxes.</remarks>
-    /// <param name="duration">The time to advance. At least 0.</param>
+    /// <summary>Advances the fake clock in 250 ms steps, waiting for the cluster to go idle after each.</summary>
+    /// <remarks>Stepping lets each timer fire on schedule. Executor work that runs outside mailboxes is not awaited.</remarks>
+    /// <param name="duration">How far to advance the clock. Must not be negative.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the cluster is idle at the new time.</returns>
     /// <exception cref="InvalidOperationException">The cluster uses a real clock.</exception>
-    /// <exception cref="TimeoutException">The cluster was not idle within 5 min of real time after a step.</exception>
+    /// <exception cref="TimeoutException">The cluster did not go idle within 5 minutes of real time after a step.</exception>
     public Task AdvanceAsync(TimeSpan duration, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.Zero);
@@ -233,24 +236,24 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until no mailbox has work. Then the cluster only waits for timers. The method does not wait for work outside of mailboxes, for
-    /// example of the tasks in <see cref="Workload"/>.
+    /// Waits until all mailboxes are empty and only timers remain. Work outside mailboxes, such as <see cref="Workload"/> tasks, is not
+    /// awaited.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the cluster is idle.</returns>
     public Task WaitForIdleAsync(CancellationToken cancellationToken = default) =>
         _mailboxes.WaitForIdleAsync().WaitAsync(cancellationToken);
 
-    /// <summary>Waits until the committed state satisfies a condition. While the cluster has no leader, the condition is not true.</summary>
+    /// <summary>Waits until the cluster has a leader and its committed state satisfies a condition.</summary>
     /// <remarks>
-    /// The method checks the condition after each commit, and when a task starts or ends. It advances a fake clock in steps of 250 ms and
-    /// checks the condition after each step.
+    /// With a real clock, the condition is checked after each commit and whenever a task starts or stops. A fake clock is advanced in 250
+    /// ms steps, with a check after each.
     /// </remarks>
-    /// <param name="what">The name of the condition for the error message.</param>
-    /// <param name="timeout">The maximum time to wait by the clock of the cluster. Default: 5 min, or 10 min with a fake clock.</param>
+    /// <param name="what">A description of the condition, used in the timeout message.</param>
+    /// <param name="timeout">The maximum wait, measured on the cluster's clock. The default is 5 minutes, or 10 with a fake clock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the condition is true.</returns>
-    /// <exception cref="TimeoutException">The condition was not true in time.</exception>
+    /// <exception cref="TimeoutException">The condition was not met before the timeout.</exception>
     public async Task WaitUntilAsync(
         string what,
         Func<StoreView, bool> condition,
@@ -280,12 +283,12 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the cluster has a leader, all services have all their tasks running, and no other task runs. Tasks on killed and isolated
-    /// nodes do not count: the method waits until they are replaced. Advances a fake clock.
+    /// Waits until the cluster has a leader and exactly the desired tasks are running. Tasks on killed or isolated nodes must have been
+    /// replaced. Advances the fake clock, if there is one.
     /// </summary>
-    /// <param name="timeout">The maximum time to wait by the clock of the cluster. Default: 5 min, or 10 min with a fake clock.</param>
+    /// <param name="timeout">The maximum wait, measured on the cluster's clock. The default is 5 minutes, or 10 with a fake clock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>A task that completes when the cluster is converged.</returns>
+    /// <returns>A task that completes when the cluster has converged.</returns>
     /// <exception cref="TimeoutException">The cluster did not converge in time. The message names the first difference.</exception>
     public Task ConvergeAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         WaitUntilAsync(
@@ -299,7 +302,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <returns>A task that completes when all nodes have stopped.</returns>
     public async ValueTask DisposeAsync()
     {
-        // Isolated nodes could not tell the managers that they stop.
+        // Reconnect isolated nodes so that they can tell the managers they are stopping.
         Heal();
         foreach (TestClusterNode node in Enumerable.Reverse(_nodes).Where(static node => node.Node is not null))
         {
@@ -310,13 +313,13 @@ public sealed class TestCluster : IAsyncDisposable
         _mailboxes.ThrowIfFailed();
     }
 
-    // An isolated leader does not know at once that another manager leads. The newest term is the valid one.
+    // An isolated leader may not know yet that it has been replaced, so pick the highest term.
     private TestClusterNode? FindLeader() =>
         _nodes
             .Where(static node => node.Node?.Manager is { Writer.IsLeading: true })
             .MaxBy(static node => node.Node!.Manager!.Writer.LeadingTerm);
 
-    // Whether the leader does not know yet that it has lost a node with tasks.
+    // Whether a node with running tasks is unreachable but not yet marked DOWN.
     private bool HasLostTasks(StoreView state) =>
         FindLeader() is { } leader
         && _nodes.Exists(node =>
@@ -325,7 +328,7 @@ public sealed class TestCluster : IAsyncDisposable
             && state.TasksByNode(node.Id).Any(static task => task.ObservedState() == TaskState.Running)
         );
 
-    // A node connects again when it has described itself for the first time.
+    // Wait for the engine description too, because a node reconnects after first describing itself.
     private static int CountReady(StoreView state) =>
         state.All<Node>().Count(static node => node is { Status.State: NodeStatus.Types.State.Ready, Description.Engine: not null });
 
@@ -364,7 +367,7 @@ public sealed class TestCluster : IAsyncDisposable
     {
         cancellationToken.ThrowIfCancellationRequested();
 
-        // Any manager can accept the node. A node that has joined before finds the managers itself if none of them is known here.
+        // Any manager can accept the join. If none is running, a node that has joined before finds the managers itself.
         string join =
             joinToken.Length == 0 ? "" : (FindLeader() ?? _nodes.Find(n => n != node && n.Node?.Manager is not null))?.Address ?? "";
         var process = new TestNodeProcess(node.Name, _mailboxes);
@@ -417,8 +420,7 @@ public sealed class TestCluster : IAsyncDisposable
     }
 }
 
-/// <summary>The links between the nodes of an in-process cluster. They deliver all messages, except from and to isolated nodes.
-/// Thread-safe.</summary>
+/// <summary>A thread-safe link policy that delivers all messages except those to or from isolated nodes.</summary>
 internal sealed class TestClusterLinks : ILinkPolicy
 {
     private readonly ConcurrentDictionary<string, bool> _isolated = new(StringComparer.Ordinal);

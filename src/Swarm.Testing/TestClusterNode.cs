@@ -8,7 +8,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>A node of a <see cref="TestCluster"/>.</summary>
+/// <summary>A node in a <see cref="TestCluster"/>.</summary>
 public sealed class TestClusterNode
 {
     private string _id = "";
@@ -23,34 +23,36 @@ public sealed class TestClusterNode
     /// <summary>Gets the name of the node.</summary>
     public string Name { get; }
 
-    /// <summary>Gets the address that the node uses as a manager, as host:port.</summary>
+    /// <summary>Gets the node's manager address, in host:port format.</summary>
     public string Address { get; }
 
-    /// <summary>Gets the running node; null while it does not run.</summary>
+    /// <summary>Gets the running node, or null if it is not running.</summary>
     public SwarmNode? Node { get; private set; }
 
-    /// <summary>Gets the services of its application, such as <see cref="IJobClient"/>.</summary>
-    /// <exception cref="InvalidOperationException">The node does not run, or <see cref="TestClusterOptions.ConfigureNode"/> is null.</exception>
+    /// <summary>Gets the node's application services, such as <see cref="IJobClient"/>.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// The node is not running, or <see cref="TestClusterOptions.ConfigureNode"/> is null.
+    /// </exception>
     public IServiceProvider Services =>
         Program?.Services
         ?? throw new InvalidOperationException(
             $"{Name} runs no application. Start the node, and set {nameof(TestClusterOptions.ConfigureNode)}."
         );
 
-    /// <summary>Gets the id of the node. It stays the same after a restart.</summary>
-    /// <value>Empty until the node has joined for the first time.</value>
+    /// <summary>Gets the node ID, which is stable across restarts.</summary>
+    /// <value>An empty string until the node first joins the cluster.</value>
     public string Id => Node is { NodeId.Length: > 0 } running ? _id = running.NodeId : _id;
 
-    /// <summary>Gets the disk on which the node stores the state of a manager. Tests can make it full or make it fail.</summary>
+    /// <summary>Gets the disk that holds the node's manager state. Use it to simulate a full or failing disk.</summary>
     public SimulatedDisk Disk { get; }
 
-    /// <summary>The executors of the test. Null until the first start, and after the node was killed.</summary>
+    /// <summary>The test-supplied executors, or null if the node has never started or has been killed.</summary>
     internal IReadOnlyList<IExecutor>? Executors { get; set; }
 
-    /// <summary>The mailboxes of the running node.</summary>
+    /// <summary>The simulated process that owns the running node's mailboxes.</summary>
     internal TestNodeProcess? Process { get; private set; }
 
-    /// <summary>The application of the running node. Null if <see cref="TestClusterOptions.ConfigureNode"/> is null.</summary>
+    /// <summary>The running node's application host, or null if <see cref="TestClusterOptions.ConfigureNode"/> is not set.</summary>
     internal TestNodeHost? Program { get; private set; }
 
     internal InMemoryNodeIdentityStore Identity { get; } = new();

@@ -10,62 +10,64 @@ namespace Swarm.Testing;
 public sealed class TestClusterOptions
 {
     /// <summary>
-    /// The number of managers. They run tasks too. Three managers survive the loss of one, and five survive the loss of two.
+    /// Gets or sets the number of managers. Managers also run tasks. Three managers tolerate one failure; five tolerate two.
     /// </summary>
-    /// <value>Default: 1. At least 1.</value>
+    /// <value>The default and minimum value is 1.</value>
     public int Managers { get; set; } = 1;
 
-    /// <summary>The number of workers.</summary>
-    /// <value>Default: 2.</value>
+    /// <summary>Gets or sets the number of workers.</summary>
+    /// <value>The default is 2.</value>
     public int Workers { get; set; } = 2;
 
     /// <summary>
-    /// The seed for the ids of the cluster and its objects, and for the random delays of its nodes. Give two clusters different seeds if a test
-    /// needs both. The nodes run on the thread pool, so the order of their events can still differ between runs.
+    /// Gets or sets the seed for cluster IDs, object IDs and random delays. Use a different seed for each cluster in a test. Nodes run on
+    /// the thread pool, so event order can still vary between runs.
     /// </summary>
-    /// <value>Default: 1.</value>
+    /// <value>The default is 1.</value>
     public ulong Seed { get; set; } = 1;
 
     /// <summary>
-    /// The clock of all nodes. A <see cref="FakeTimeProvider"/> moves only in <see cref="TestCluster.AdvanceAsync"/> and while another
-    /// method of the cluster waits.
+    /// Gets or sets the clock shared by all nodes. A <see cref="FakeTimeProvider"/> advances only during
+    /// <see cref="TestCluster.AdvanceAsync"/> or while another cluster method is waiting.
     /// </summary>
-    /// <value>Default: the system clock.</value>
+    /// <value>The default is the system clock.</value>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>
-    /// The method that advances <see cref="Time"/>. Needed only for a fake clock of another type than <see cref="FakeTimeProvider"/>.
+    /// Gets or sets a callback that advances <see cref="Time"/>. Required only for fake clocks other than <see cref="FakeTimeProvider"/>.
     /// </summary>
-    /// <value>Default: null.</value>
+    /// <value>The default is null.</value>
     public Action<TimeSpan>? Advance { get; set; }
 
     /// <summary>
-    /// A function that adds your own work, controllers, reactors and placement plugins to each node, as a program does with the result of
-    /// <c>AddSwarmNode</c>. The cluster calls the function when a node starts. After <see cref="TestCluster.KillAsync"/>, background
-    /// services of the node receive a stop request, because their code cannot be killed.
+    /// Gets or sets a callback that registers custom work, controllers, reactors and placement plugins each time a node starts, as an
+    /// application would after calling <c>AddSwarmNode</c>. Background services cannot be forcibly terminated, so
+    /// <see cref="TestCluster.KillAsync"/> signals them to stop instead.
     /// </summary>
-    /// <value>Default: null, which adds nothing.</value>
+    /// <value>The default is null.</value>
     public Action<ISwarmBuilder>? ConfigureNode { get; set; }
 
     /// <summary>
-    /// A function that returns more executors for a node. Its parameter is the name of the node. Each node already has the in-process
-    /// executor that runs <see cref="TestCluster.Workload"/>. The cluster calls the function when the node starts for the first time, and
-    /// when it starts after <see cref="TestCluster.KillAsync"/>.
+    /// Gets or sets a factory that takes a node name and returns executors to add alongside the in-process executor that runs
+    /// <see cref="TestCluster.Workload"/>. It is called when the node first starts and when it restarts after
+    /// <see cref="TestCluster.KillAsync"/>.
     /// </summary>
-    /// <value>Default: no more executors.</value>
+    /// <value>By default, no executors are added.</value>
     public Func<string, IReadOnlyList<IExecutor>> Executors { get; set; } = static _ => [];
 
-    /// <summary>The factory for the loggers of the nodes.</summary>
-    /// <value>Default: no logs.</value>
+    /// <summary>Gets or sets the logger factory for all nodes.</summary>
+    /// <value>By default, nothing is logged.</value>
     public ILoggerFactory Loggers { get; set; } = NullLoggerFactory.Instance;
 
     /// <summary>
-    /// The maximum time to start the cluster, by the clock of the cluster. A cluster starts within a second, but a busy machine can need
-    /// minutes.
+    /// Gets or sets the startup timeout, measured on the cluster's clock. Startup normally takes under a second but can take minutes on a
+    /// busy machine.
     /// </summary>
-    /// <value>Default: 5 min.</value>
+    /// <value>The default is 5 minutes.</value>
     public TimeSpan StartTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Gets or sets whether the managers find code that changes stored objects. With very many objects, this takes too long.</summary>
+    /// <summary>
+    /// Gets or sets whether managers detect in-place mutation of stored objects. The check is too slow for very large stores.
+    /// </summary>
     internal bool DetectsMutation { get; set; } = true;
 }

@@ -5,15 +5,15 @@ using System.Text;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>Finds the directories in which an application stores its state. Thread-safe.</summary>
+/// <summary>Locates an application's state directories. This class is thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ApplicationFolders
 {
     private const int HashBytes = 4;
 
-    /// <summary>Gets a directory of this application in the user's folder for local application data.</summary>
+    /// <summary>Gets the path of an application-specific directory under the user's local application data folder.</summary>
     /// <param name="name">The name of the directory.</param>
-    /// <returns>The path. Empty if this account has no such folder.</returns>
+    /// <returns>The path, or an empty string if the account has no local application data folder.</returns>
     public static string GetDefault(string name) =>
         GetDefault(
             Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify),
@@ -23,8 +23,8 @@ public static class ApplicationFolders
         );
 
     /// <summary>
-    /// Gets the path that a user means. A Windows service starts in <c>C:\Windows\System32</c>. There, a relative path starts at the folder of
-    /// the application. All other paths are not changed.
+    /// Resolves a relative path against the application folder when the working directory is <c>C:\Windows\System32</c>, as it is for a
+    /// Windows service. Otherwise, returns the path unchanged.
     /// </summary>
     public static string Resolve(string path) =>
         OperatingSystem.IsWindows()
@@ -34,7 +34,8 @@ public static class ApplicationFolders
     internal static string Resolve(string path, string current, string system, string application) =>
         path is { Length: > 0 } && current.Equals(system, StringComparison.OrdinalIgnoreCase) ? Path.Combine(application, path) : path;
 
-    // Each checkout has its own state. A published application must find its state again after it was deployed to another folder.
+    // Each source checkout gets separate state. A published application's state path is independent of its location, so it survives
+    // redeployment to another folder.
     internal static string GetDefault(string data, string application, string programFolder, string name)
     {
         if (data.Length == 0)
@@ -50,14 +51,14 @@ public static class ApplicationFolders
         return Path.Combine(data, application, name);
     }
 
-    // The SDK creates the folders bin and obj side by side: in the folder of the project, or in the folder artifacts.
+    // The SDK creates bin and obj side by side, in either the project folder or the artifacts folder.
     private static string? FindCheckout(string programFolder)
     {
         for (var folder = new DirectoryInfo(programFolder); folder.Parent is { } parent; folder = parent)
         {
             if (folder.Name == "bin" && Directory.Exists(Path.Combine(parent.FullName, "obj")))
             {
-                // Editors on Windows do not agree on the case of the drive letter.
+                // Windows editors are inconsistent about drive letter casing.
                 return OperatingSystem.IsWindows() ? parent.FullName.ToUpperInvariant() : parent.FullName;
             }
         }

@@ -7,8 +7,8 @@ using System.Runtime.Versioning;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Constants of the Linux kernel that depend on the CPU. This is the only place for such constants. The names are those of the kernel
-/// headers. A test compares all values with the headers of both architectures.
+/// Holds all architecture-specific Linux kernel constants. Names match the kernel headers, and a test verifies the values against the x64
+/// and arm64 headers.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ArchitectureConstants
@@ -33,7 +33,7 @@ public sealed record ArchitectureConstants
         SYS_setresgid = 149,
     };
 
-    /// <summary>Gets the constants of the CPU that runs this program.</summary>
+    /// <summary>The constants for the current process architecture.</summary>
     public static readonly ArchitectureConstants Current = RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? Arm64 : X64;
 
     /// <summary>Gets a value indicating whether the constants are correct for this system.</summary>

@@ -6,10 +6,10 @@ using System.Runtime.Versioning;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// A control group (cgroup v2) and all cgroups below it. A process can create cgroups below its own and move to them. So all methods include
-/// these cgroups. Thread-safe.
+/// Represents a control group (cgroup v2) and its descendants. A process can create nested cgroups and move into them, so listing, killing
+/// and removal are recursive. This class is thread-safe.
 /// </summary>
-/// <param name="path">The directory of the cgroup. It does not need to exist.</param>
+/// <param name="path">The cgroup directory, which does not need to exist yet.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
 public sealed class Cgroup(string path)
@@ -17,11 +17,11 @@ public sealed class Cgroup(string path)
     private const string ProcessesFile = "cgroup.procs";
     private const string KillFile = "cgroup.kill";
 
-    /// <summary>Gets the directory of the cgroup.</summary>
+    /// <summary>Gets the cgroup directory.</summary>
     internal string Path => path;
 
     /// <summary>Finds the mount point of the cgroup v2 hierarchy.</summary>
-    /// <returns>The directory, or null if this system has no cgroup v2.</returns>
+    /// <returns>The mount point, or null if cgroup v2 is unavailable.</returns>
     public static string? FindHierarchy() =>
         OperatingSystem.IsLinux() ? new[] { "/sys/fs/cgroup", "/sys/fs/cgroup/unified" }.FirstOrDefault(IsCgroup) : null;
 
@@ -31,20 +31,20 @@ public sealed class Cgroup(string path)
 
     /// <summary>Creates the cgroup if it does not exist.</summary>
     /// <exception cref="IOException">The cgroup cannot be created.</exception>
-    /// <exception cref="UnauthorizedAccessException">This program has no permission.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller does not have the required permission.</exception>
     public void Create() => Directory.CreateDirectory(path);
 
-    /// <summary>Writes a setting, for example a limit.</summary>
+    /// <summary>Writes a cgroup setting, such as a resource limit.</summary>
     /// <param name="file">The name of the file, for example "memory.max".</param>
-    /// <param name="value">The value in the format of the kernel.</param>
-    /// <exception cref="IOException">The kernel rejects the value.</exception>
-    /// <exception cref="UnauthorizedAccessException">This program has no permission.</exception>
+    /// <param name="value">The value, in the format the kernel expects.</param>
+    /// <exception cref="IOException">The kernel rejected the value.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller does not have the required permission.</exception>
     public void Set(string file, string value) => File.WriteAllText(System.IO.Path.Combine(path, file), value);
 
     /// <summary>Reads a number that the kernel reports for this cgroup.</summary>
     /// <param name="file">The name of the file, for example "cpu.stat".</param>
-    /// <param name="key">The name of the value in the file, for example "usage_usec". Null if the file contains only one number.</param>
-    /// <returns>The number. Null if the cgroup, the file or the value does not exist.</returns>
+    /// <param name="key">The key to read, such as "usage_usec", or null if the file contains a single number.</param>
+    /// <returns>The value, or null if the cgroup, file or key does not exist.</returns>
     public long? GetNumber(string file, string? key = null)
     {
         try
@@ -62,13 +62,13 @@ public sealed class Cgroup(string path)
         }
     }
 
-    /// <summary>Moves a process to this cgroup. Its later child processes also belong to the cgroup.</summary>
+    /// <summary>Moves a process into this cgroup. Any children it starts afterward inherit the cgroup.</summary>
     /// <exception cref="IOException">The process does not exist, or cannot be moved.</exception>
-    /// <exception cref="UnauthorizedAccessException">This program has no permission.</exception>
+    /// <exception cref="UnauthorizedAccessException">The caller does not have the required permission.</exception>
     public void Add(int processId) => Set(ProcessesFile, processId.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Gets the ids of all processes in this cgroup and in the cgroups below it.</summary>
-    /// <returns>The process ids, or null if the cgroup does not exist.</returns>
+    /// <summary>Gets the IDs of all processes in this cgroup and its descendants.</summary>
+    /// <returns>The process IDs, or null if the cgroup does not exist.</returns>
     public IReadOnlyList<int>? GetProcesses()
     {
         if (ReadProcesses(path) is not { } own)
@@ -76,15 +76,16 @@ public sealed class Cgroup(string path)
             return null;
         }
 
-        // Cgroups that are removed in the meantime contain no processes. Threaded cgroups report their processes in the cgroup above.
+        // Treat unreadable cgroups as empty: they were removed concurrently, or are threaded and have their processes listed by an
+        // ancestor.
         return [.. own, .. Descendants(path).SelectMany(static directory => ReadProcesses(directory) ?? [])];
     }
 
     /// <summary>
-    /// Kills all processes in the cgroups below this cgroup. Processes directly in this cgroup continue. Does nothing before Linux 5.14: kill
-    /// the processes of <see cref="GetProcesses"/> then.
+    /// Kills all processes in descendant cgroups, leaving those directly in this cgroup running. Before Linux 5.14 this has no effect; kill
+    /// the processes returned by <see cref="GetProcesses"/> instead.
     /// </summary>
-    /// <param name="exceptProcessId">Keeps the cgroup that contains this process. 0 for none.</param>
+    /// <param name="exceptProcessId">The ID of a process whose cgroup is skipped, or 0 to skip none.</param>
     public void KillNested(int exceptProcessId = 0)
     {
         foreach (string directory in Children(path))
@@ -97,11 +98,11 @@ public sealed class Cgroup(string path)
         }
     }
 
-    /// <summary>Removes this cgroup and the cgroups below it.</summary>
+    /// <summary>Removes this cgroup and its descendants.</summary>
     /// <returns>False if a cgroup still contains processes or cannot be removed.</returns>
     public bool TryRemove()
     {
-        // The deepest cgroups come last in this list.
+        // Remove children before their parents.
         foreach (string directory in Enumerable.Reverse(Descendants(path)).Append(path))
         {
             try
@@ -110,7 +111,7 @@ public sealed class Cgroup(string path)
             }
             catch (DirectoryNotFoundException)
             {
-                // The cgroup is already removed.
+                // Already removed.
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -121,7 +122,7 @@ public sealed class Cgroup(string path)
         return true;
     }
 
-    // Lists each cgroup before the cgroups below it.
+    // Returns parents before their children.
     private static List<string> Descendants(string directory)
     {
         List<string> all = [.. Children(directory)];
@@ -157,7 +158,7 @@ public sealed class Cgroup(string path)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The cgroup is already removed, or is threaded.
+            // The cgroup has already been removed or is threaded.
         }
     }
 

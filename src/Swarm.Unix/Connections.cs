@@ -8,13 +8,13 @@ using System.Runtime.Versioning;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>Operations on connections that differ between the operating systems. Thread-safe.</summary>
+/// <summary>Provides connection operations that require platform-specific code. This class is thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static unsafe partial class Connections
 {
     private const int Tcp = 6;
 
-    // TCP_USER_TIMEOUT of Linux, TCP_MAXRT of Windows, and TCP_RXT_CONNDROPTIME of macOS.
+    // TCP_USER_TIMEOUT on Linux, TCP_MAXRT on Windows, and TCP_RXT_CONNDROPTIME on macOS.
     private const int LinuxMilliseconds = 18;
     private const int WindowsSeconds = 5;
     private const int MacOSSeconds = 0x80;
@@ -22,8 +22,8 @@ public static unsafe partial class Connections
     private const int IoPending = 997;
 
     /// <summary>
-    /// Ends a TCP connection if sent data is not acknowledged for some time. Otherwise, the system repeats the data for minutes. On Linux,
-    /// this also ends a connection to a program that reads nothing for this time.
+    /// Configures a TCP connection to drop when sent data is not acknowledged within the timeout, instead of retransmitting for minutes. On
+    /// Linux, it also drops if the peer stops reading for that long.
     /// </summary>
     public static void LimitRetransmissions(Socket socket, TimeSpan timeout)
     {
@@ -47,11 +47,11 @@ public static unsafe partial class Connections
         }
         catch (SocketException)
         {
-            // The system does not have this option. Then keep-alive ends the connection later.
+            // The option is unsupported, so rely on keep-alive to drop the connection eventually.
         }
     }
 
-    /// <summary>Reports to the other side that no more data follows. The other direction stays open.</summary>
+    /// <summary>Half-closes the connection, signaling end of stream to the peer while still allowing reads.</summary>
     /// <param name="connection">A <see cref="NetworkStream"/>, an <see cref="SslStream"/> or a <see cref="PipeStream"/>.</param>
     public static Task EndOutputAsync(Stream connection)
     {
@@ -63,7 +63,7 @@ public static unsafe partial class Connections
                 WriteEmptyMessage(pipe);
                 break;
             case PipeStream pipe:
-                // On Unix, a named pipe of .NET is a socket.
+                // On Unix, .NET implements named pipes as sockets.
                 using (var socket = new Socket(new SafeSocketHandle(pipe.SafePipeHandle.DangerousGetHandle(), ownsHandle: false)))
                 {
                     socket.Shutdown(SocketShutdown.Send);
@@ -78,13 +78,13 @@ public static unsafe partial class Connections
         return Task.CompletedTask;
     }
 
-    // A pipe cannot close one direction. Docker treats an empty message as the end, but .NET does not send empty messages.
+    // Pipes cannot be half-closed. Docker treats an empty message as EOF, but .NET skips empty writes, so call WriteFile directly.
     [SupportedOSPlatform("windows")]
     private static void WriteEmptyMessage(PipeStream pipe)
     {
         using var done = new ManualResetEvent(initialState: false);
 
-        // The lowest bit keeps the result away from the completion port of .NET, which does not know this write.
+        // Setting the low bit suppresses the notification to .NET's I/O completion port, which is not expecting this write.
         var overlapped = new NativeOverlapped { EventHandle = done.SafeWaitHandle.DangerousGetHandle() | 1 };
         byte nothing = 0;
         if (WriteFile(pipe.SafePipeHandle, &nothing, 0, null, &overlapped) != 0)
@@ -97,7 +97,7 @@ public static unsafe partial class Connections
             throw new IOException($"cannot write to the pipe: {Marshal.GetLastPInvokeErrorMessage()}");
         }
 
-        // The system writes to the structure until the write has ended.
+        // The overlapped structure must remain valid until the write completes.
         done.WaitOne();
     }
 

@@ -7,9 +7,9 @@ using Swarm.Unix.Internal;
 namespace Swarm.Unix;
 
 /// <summary>
-/// An open directory. Creates, writes and deletes files in it without following symbolic links. Use this class if a privileged program works
-/// in a directory that other users can change. With paths, such a user could replace a directory with a symbolic link between two calls, and
-/// the program would change files at another place. Needs Linux. Not thread-safe.
+/// A handle to an open directory, used to create, write and delete files without following symbolic links. Use it when a privileged process
+/// works in a directory that other users can modify. With path-based APIs, an attacker could swap a directory for a symbolic link between
+/// calls and redirect the operation. This class requires Linux and is not thread-safe.
 /// </summary>
 [SupportedOSPlatform("linux")]
 public sealed class DirectoryHandle : IDisposable
@@ -28,9 +28,9 @@ public sealed class DirectoryHandle : IDisposable
     /// <summary>Gets the current owner, permissions and inode of the directory.</summary>
     public FileStatus Status => FileStatus.Get(_handle);
 
-    /// <summary>Opens a directory. The directories above it must belong to a trusted user.</summary>
+    /// <summary>Opens a directory. Its ancestors must be owned by a trusted user.</summary>
     /// <param name="path">The path of the directory.</param>
-    /// <returns>The open directory. Dispose it after use.</returns>
+    /// <returns>A directory handle that the caller must dispose.</returns>
     /// <exception cref="DirectoryNotFoundException">The directory does not exist.</exception>
     /// <exception cref="IOException">The path is not a directory, is a symbolic link, or cannot be opened.</exception>
     public static DirectoryHandle Open(string path)
@@ -40,13 +40,13 @@ public sealed class DirectoryHandle : IDisposable
     }
 
     /// <summary>
-    /// Opens a directory that only this user can write to. Creates it if it does not exist. Use this method below a directory that everybody
-    /// can write to, for example /dev/shm: another user may have created the path before.
+    /// Opens or creates a directory and verifies that only the current user can write to it. Use this method in world-writable locations
+    /// such as /dev/shm, where another user may have created the path first.
     /// </summary>
-    /// <param name="path">The path of the directory. The directory above it must exist.</param>
-    /// <param name="mode">The permissions of a new directory.</param>
-    /// <returns>The open directory. Dispose it after use.</returns>
-    /// <exception cref="UnauthorizedAccessException">The directory belongs to another user, or other users can write to it.</exception>
+    /// <param name="path">The directory path. The parent directory must exist.</param>
+    /// <param name="mode">The permissions to apply if the directory is created.</param>
+    /// <returns>A directory handle that the caller must dispose.</returns>
+    /// <exception cref="UnauthorizedAccessException">The directory is owned or writable by another user.</exception>
     /// <exception cref="IOException">The directory cannot be created or opened.</exception>
     public static DirectoryHandle OpenOwn(string path, UnixFileMode mode)
     {
@@ -60,19 +60,19 @@ public sealed class DirectoryHandle : IDisposable
         return CheckOwner(Open(path));
     }
 
-    /// <summary>Opens a directory in this directory.</summary>
+    /// <summary>Opens a subdirectory.</summary>
     /// <param name="name">The name of the directory.</param>
-    /// <returns>The open directory. Dispose it after use.</returns>
+    /// <returns>A directory handle that the caller must dispose.</returns>
     /// <exception cref="DirectoryNotFoundException">The directory does not exist.</exception>
-    /// <exception cref="IOException">The name belongs to a symbolic link or another file, or the directory cannot be opened.</exception>
+    /// <exception cref="IOException">The entry is a symbolic link, is not a directory, or cannot be opened.</exception>
     public DirectoryHandle OpenDirectory(string name) => Open(_handle, ToName(name), Path.Combine(_path, name));
 
-    /// <summary>Creates a directory in this directory and opens it.</summary>
+    /// <summary>Creates and opens a subdirectory.</summary>
     /// <param name="name">The name of the directory.</param>
-    /// <param name="mode">The permissions. The umask of the process applies.</param>
-    /// <returns>The open directory. Dispose it after use.</returns>
+    /// <param name="mode">The permissions, subject to the process umask.</param>
+    /// <returns>A directory handle that the caller must dispose.</returns>
     /// <exception cref="UnauthorizedAccessException">Another user has replaced the new directory.</exception>
-    /// <exception cref="IOException">The name exists, or the directory cannot be created.</exception>
+    /// <exception cref="IOException">The name is already in use, or the directory cannot be created.</exception>
     public DirectoryHandle CreateDirectory(string name, UnixFileMode mode)
     {
         byte[] bytes = ToName(name);
@@ -82,13 +82,13 @@ public sealed class DirectoryHandle : IDisposable
             : throw Failure($"cannot create directory {path}");
     }
 
-    /// <summary>Creates a file in this directory. Never opens an existing file.</summary>
+    /// <summary>Creates a file in this directory, failing if it already exists.</summary>
     /// <param name="name">The name of the file.</param>
     /// <param name="content">The content of the file.</param>
-    /// <param name="mode">The permissions. The umask of the process does not apply.</param>
-    /// <param name="user">The owner. Null keeps the current user.</param>
-    /// <param name="group">The group. Null keeps the current group.</param>
-    /// <exception cref="IOException">The name exists, or the file cannot be written.</exception>
+    /// <param name="mode">The exact permissions, regardless of the process umask.</param>
+    /// <param name="user">The owner's user ID, or null for the current user.</param>
+    /// <param name="group">The group ID, or null to keep the default group.</param>
+    /// <exception cref="IOException">The name is already in use, or the file cannot be written.</exception>
     public void CreateFile(string name, ReadOnlySpan<byte> content, UnixFileMode mode, uint? user = null, uint? group = null)
     {
         string path = Path.Combine(_path, name);
@@ -105,27 +105,27 @@ public sealed class DirectoryHandle : IDisposable
     }
 
     /// <summary>Sets the owner of this directory.</summary>
-    /// <param name="user">The owner. Null keeps the current user.</param>
-    /// <param name="group">The group. Null keeps the current group.</param>
-    /// <exception cref="IOException">This program has no permission.</exception>
+    /// <param name="user">The owner's user ID, or null to leave it unchanged.</param>
+    /// <param name="group">The group ID, or null to leave it unchanged.</param>
+    /// <exception cref="IOException">The caller does not have the required permission.</exception>
     public void SetOwner(uint? user, uint? group) => SetOwner(_handle, _path, user, group);
 
     /// <summary>Sets the permissions of this directory.</summary>
     /// <param name="mode">The permissions.</param>
-    /// <exception cref="IOException">This program has no permission.</exception>
+    /// <exception cref="IOException">The caller does not have the required permission.</exception>
     public void SetMode(UnixFileMode mode) => SetMode(_handle, _path, mode);
 
     /// <summary>
-    /// Deletes a file, or a directory with its content. Deletes symbolic links, but not their targets. This program first becomes the owner
-    /// of each directory if it is root, so that other users cannot add files during the deletion.
+    /// Deletes a file or directory tree without following symbolic links. When running as root, takes ownership of each directory first so
+    /// that other users cannot add files during deletion.
     /// </summary>
     /// <param name="name">The name of the file or directory.</param>
-    /// <returns>False if the name does not exist.</returns>
+    /// <returns>True if the entry was deleted; false if it did not exist.</returns>
     /// <exception cref="IOException">A file cannot be deleted, or the directory contains a mount point.</exception>
     public bool Delete(string name) => new TreeDeletion(_handle, ToName(name), Path.Combine(_path, name)).Run();
 
-    /// <summary>Deletes a file or a directory with its content. The directory above it must belong to a trusted user.</summary>
-    /// <returns>False if the path does not exist.</returns>
+    /// <summary>Deletes a file or directory tree. The parent directory must be owned by a trusted user.</summary>
+    /// <returns>True if the path was deleted; false if it did not exist.</returns>
     /// <exception cref="IOException">A file cannot be deleted, or the directory contains a mount point.</exception>
     public static bool DeleteTree(string path)
     {

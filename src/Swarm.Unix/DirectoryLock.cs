@@ -5,9 +5,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>Adds the lock of its directory to the lock of a file, on Linux. Not thread-safe.</summary>
+/// <summary>On Linux, supplements a file lock by also locking the containing directory. This class is not thread-safe.</summary>
 /// <remarks>
-/// The lock of the file is not enough. Somebody can delete the file, and <c>DOTNET_SYSTEM_IO_DISABLEFILELOCKING</c> switches the lock off.
+/// A file lock alone is not enough, because the file can be deleted and <c>DOTNET_SYSTEM_IO_DISABLEFILELOCKING</c> disables file locking.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DirectoryLock : IDisposable
@@ -17,8 +17,8 @@ public sealed class DirectoryLock : IDisposable
 
     /// <summary>Locks a directory without waiting.</summary>
     /// <param name="path">The directory.</param>
-    /// <param name="file">The locked file. This object closes it, also if the constructor fails.</param>
-    /// <exception cref="IOException">Somebody else has the lock. The error has the number EAGAIN, as for a locked file.</exception>
+    /// <param name="file">The locked file. This instance takes ownership and disposes it even if the lock cannot be acquired.</param>
+    /// <exception cref="IOException">The directory is already locked. The error code is EAGAIN, the same as for a locked file.</exception>
     public DirectoryLock(string path, IDisposable file)
     {
         _file = file;
@@ -27,7 +27,7 @@ public sealed class DirectoryLock : IDisposable
             return;
         }
 
-        // As in .NET, other errors are ignored: some file systems have no locks.
+        // Ignore errors other than EAGAIN, as .NET does, because some file systems do not support locking.
         _directory = LibC.TryOpen(path, Linux.O_RDONLY);
         if (
             !_directory.IsInvalid
@@ -43,7 +43,7 @@ public sealed class DirectoryLock : IDisposable
     /// <summary>Releases both locks.</summary>
     public void Dispose()
     {
-        // A child process has a copy of the handle until it runs its program. Without this call, the lock would last until then.
+        // Unlock explicitly. Otherwise, a forked child's copy of the descriptor would hold the lock until the child calls exec.
         if (OperatingSystem.IsLinux() && _directory is { IsInvalid: false, IsClosed: false })
         {
             _ = LibC.flock(_directory, Linux.LOCK_UN);

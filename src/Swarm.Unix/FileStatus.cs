@@ -6,17 +6,17 @@ using Swarm.Unix.Internal;
 namespace Swarm.Unix;
 
 /// <summary>
-/// The type, inode, owner and permissions of a file, read without opening the file. Opening a named pipe would wait for its other end, and
-/// opening a device can have any effect.
+/// A file's type, inode, owner and permissions. These are read without opening the file, because opening a named pipe can block and opening
+/// a device can have side effects.
 /// </summary>
 /// <param name="Kind">The type of the file.</param>
-/// <param name="Inode">The inode number in the file system. 0 on Windows.</param>
-/// <param name="User">The id of the owner. 0 on Windows.</param>
-/// <param name="Group">The id of the group. 0 on Windows.</param>
-/// <param name="Mode">The permissions. <see cref="UnixFileMode.None"/> on Windows.</param>
+/// <param name="Inode">The inode number, or 0 on Windows.</param>
+/// <param name="User">The owner's user ID, or 0 on Windows.</param>
+/// <param name="Group">The group ID, or 0 on Windows.</param>
+/// <param name="Mode">The permissions, or <see cref="UnixFileMode.None"/> on Windows.</param>
 public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, uint Group, UnixFileMode Mode)
 {
-    // Offsets of statx(2). Its layout is the same on all architectures, unlike the layout of stat(2).
+    // Field offsets for statx(2), which, unlike stat(2), uses the same layout on every architecture.
     private const int StructureSize = 256;
     private const int UserOffset = 20;
     private const int GroupOffset = 24;
@@ -30,16 +30,16 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
 
     private const UnixFileMode OthersWrite = UnixFileMode.GroupWrite | UnixFileMode.OtherWrite;
 
-    /// <summary>Gets a value indicating whether other users than the owner can write to the file.</summary>
+    /// <summary>Gets a value indicating whether users other than the owner can write to the file.</summary>
     public bool IsWritableByOthers => (Mode & OthersWrite) != 0;
 
-    /// <summary>Gets the id of the mount that contains the file. 0 before Linux 5.8.</summary>
+    /// <summary>Gets the ID of the mount containing the file, or 0 before Linux 5.8.</summary>
     internal ulong MountId { get; private init; }
 
-    /// <summary>Gets the status of the file at a path.</summary>
+    /// <summary>Gets the status of the specified file.</summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="followLink">True gets the status of the target if the path is a symbolic link. Default: false.</param>
-    /// <returns>The status. <see cref="FileKind.None"/> if the file does not exist.</returns>
+    /// <param name="followLink">Whether to follow a symbolic link and report on its target. The default is false.</param>
+    /// <returns>The file status, whose kind is <see cref="FileKind.None"/> if the file does not exist.</returns>
     /// <exception cref="IOException">The status cannot be read.</exception>
     public static FileStatus Get(string path, bool followLink = false)
     {
@@ -82,7 +82,7 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
             : throw new IOException(Marshal.GetLastPInvokeErrorMessage());
     }
 
-    // The bits of the mode are the same on all Unix systems.
+    // Mode bits are the same on all Unix systems.
     internal static FileStatus FromMode(int mode, ulong inode, uint user, uint group)
     {
         FileKind kind = (mode & Linux.S_IFMT) switch
@@ -128,7 +128,7 @@ public readonly record struct FileStatus(FileKind Kind, ulong Inode, uint User, 
             return FileKind.Directory;
         }
 
-        // On Windows, a socket is an empty reparse point that is no link.
+        // On Windows, a socket appears as an empty reparse point with no link target.
         return isReparsePoint && file.Length == 0 ? FileKind.Socket : FileKind.Regular;
     }
 }

@@ -6,16 +6,16 @@ using System.Net.Sockets;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Keeps listening sockets open while a process restarts. New connections wait in the kernel meanwhile. The store owns its sockets: never
-/// dispose one, because .NET can then end it for all processes. Not thread-safe.
+/// Keeps listening sockets open across a process restart, during which the kernel queues new connections. The store owns its sockets. Never
+/// dispose one, because .NET may shut it down for every process that shares it. Implementations are not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISocketStore
 {
-    /// <summary>Finds the socket that the previous process has added for an address. Null if there is none.</summary>
+    /// <summary>Returns the socket that the previous process stored for an address, or null if there is none.</summary>
     Socket? Find(IPEndPoint address);
 
-    /// <summary>Keeps a socket for the next process.</summary>
+    /// <summary>Stores a socket for reuse after a restart.</summary>
     /// <exception cref="IOException">The store cannot be reached. The caller still owns the socket.</exception>
     void Add(IPEndPoint address, Socket socket);
 }

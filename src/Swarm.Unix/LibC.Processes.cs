@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>The functions for processes and users.</summary>
+/// <summary>Process and user functions.</summary>
 public static unsafe partial class LibC
 {
     // spawn.h

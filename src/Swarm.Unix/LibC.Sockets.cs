@@ -5,7 +5,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>The functions for sockets that .NET does not provide.</summary>
+/// <summary>Socket functions that .NET does not expose.</summary>
 public static partial class LibC
 {
     // sys/socket.h, sys/mount.h
@@ -27,17 +27,17 @@ public static partial class LibC
     public const int F_GETPIPE_SZ = 1032;
     public const uint SPLICE_F_NONBLOCK = 2;
 
-    /// <summary>Creates a socket. Child processes do not inherit it. The handle is invalid after an error.</summary>
+    /// <summary>Creates a close-on-exec socket. Returns an invalid handle on failure.</summary>
     public static SafeFileHandle TryCreateSocket(int family, int type, int protocol) =>
         new(socket(family, type | SOCK_CLOEXEC, protocol), ownsHandle: true);
 
-    /// <summary>Sends a message with a copy of a file descriptor through a connected unix socket.</summary>
-    /// <exception cref="IOException">The message was not sent.</exception>
+    /// <summary>Sends a message and a file descriptor over a connected Unix socket.</summary>
+    /// <exception cref="IOException">The message could not be sent.</exception>
     internal static unsafe void SendDescriptor(SafeHandle socket, ReadOnlySpan<byte> text, int descriptor)
     {
         fixed (byte* start = text)
         {
-            // These are struct iovec and struct msghdr. With its padding, each of their fields has the size of a pointer.
+            // struct iovec and struct msghdr can be built as nint arrays because every field is padded to pointer size.
             var rights = new DescriptorMessage(descriptor);
             nint* vector = stackalloc nint[] { (nint)start, text.Length };
             nint* message = stackalloc nint[] { 0, 0, (nint)vector, 1, (nint)(&rights), sizeof(DescriptorMessage), 0 };

@@ -5,15 +5,13 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>The functions for terminals, and for reads and writes that can fail in normal operation.</summary>
+/// <summary>Terminal functions, and non-throwing reads and writes.</summary>
 public static unsafe partial class LibC
 {
     private const int MaxTerminalName = 256;
 
-    /// <summary>
-    /// Creates a terminal. The handle is for the program that shows the terminal. It does not block, and child processes do not inherit it.
-    /// </summary>
-    /// <returns>The handle, and the path that the programs in the terminal open.</returns>
+    /// <summary>Creates a pseudoterminal with a non-blocking, close-on-exec master handle.</summary>
+    /// <returns>The master handle, and the device path that processes open to attach to the terminal.</returns>
     /// <exception cref="IOException">The terminal cannot be created.</exception>
     public static (SafeFileHandle Master, string Path) CreateTerminal()
     {
@@ -32,7 +30,7 @@ public static unsafe partial class LibC
         throw failure;
     }
 
-    /// <summary>Sets the size of a terminal. Programs in the terminal receive SIGWINCH.</summary>
+    /// <summary>Resizes a terminal, which sends SIGWINCH to its foreground processes.</summary>
     /// <returns>False if the terminal is closed.</returns>
     public static bool SetTerminalSize(SafeHandle terminal, ushort rows, ushort columns)
     {
@@ -40,7 +38,7 @@ public static unsafe partial class LibC
         return ioctl(terminal, Linux.TIOCSWINSZ, &size) == 0;
     }
 
-    /// <summary>Reads once. Returns -1 after an error.</summary>
+    /// <summary>Performs a single read. Returns the number of bytes read, or -1 on failure.</summary>
     public static int TryRead(SafeHandle file, Span<byte> buffer)
     {
         fixed (byte* memory = buffer)
@@ -49,7 +47,7 @@ public static unsafe partial class LibC
         }
     }
 
-    /// <summary>Writes once. Returns the number of written bytes, or -1 after an error.</summary>
+    /// <summary>Performs a single write. Returns the number of bytes written, or -1 on failure.</summary>
     public static int TryWrite(SafeHandle file, ReadOnlySpan<byte> bytes)
     {
         fixed (byte* memory = bytes)

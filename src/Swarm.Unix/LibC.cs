@@ -9,20 +9,20 @@ using Microsoft.Win32.SafeHandles;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Functions of the C library that .NET does not provide. Works with glibc and musl. Most functions return -1 after an error and set the
-/// last error (<see cref="Marshal.GetLastPInvokeError"/>). This file contains helper methods and the functions for files.
+/// C library functions that .NET does not expose, compatible with glibc and musl. On failure, most return -1 and set errno (see
+/// <see cref="Marshal.GetLastPInvokeError"/>). This file contains helpers and file system functions.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
 public static unsafe partial class LibC
 {
-    /// <summary>The permissions rw------- for a new file.</summary>
+    /// <summary>The file mode for owner-only read and write access (rw-------).</summary>
     public const uint OwnerOnly = 0x180; // 0600
 
-    /// <summary>Stands for the current directory in functions that need a directory. They ignore it if the path is absolute.</summary>
+    /// <summary>Represents the working directory in functions that take a directory handle. It is ignored for absolute paths.</summary>
     public static readonly SafeFileHandle CurrentDirectory = new(Linux.AT_FDCWD, ownsHandle: false);
 
-    // The C library of macOS has functions with the same names, but with other constants and structures. So it must never be found.
+    // Never bind to the macOS libc, which has the same function names but different constants and struct layouts.
     static LibC()
     {
         if (!OperatingSystem.IsLinux())
@@ -34,7 +34,7 @@ public static unsafe partial class LibC
     public static bool IsRoot => geteuid() == 0;
 
     /// <summary>Converts a path or a name to a C string.</summary>
-    /// <exception cref="ArgumentException">The text contains a NUL character.</exception>
+    /// <exception cref="ArgumentException">The string contains a NUL character.</exception>
     public static byte[] ToCString(string text)
     {
         if (text.Contains('\0'))
@@ -47,10 +47,10 @@ public static unsafe partial class LibC
         return bytes;
     }
 
-    /// <summary>Opens a file. Child processes do not inherit the descriptor. The handle is invalid after an error.</summary>
+    /// <summary>Opens a file with close-on-exec set. Returns an invalid handle on failure.</summary>
     public static SafeFileHandle TryOpen(string path, int flags, uint mode = 0) => TryOpen(CurrentDirectory, ToCString(path), flags, mode);
 
-    /// <summary>Opens a file in a directory. Child processes do not inherit the descriptor. The handle is invalid after an error.</summary>
+    /// <summary>Opens a file relative to a directory, with close-on-exec set. Returns an invalid handle on failure.</summary>
     public static SafeFileHandle TryOpen(SafeHandle directory, ReadOnlySpan<byte> name, int flags, uint mode = 0)
     {
         int descriptor;
@@ -61,7 +61,7 @@ public static unsafe partial class LibC
         return new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    /// <summary>Opens a file. Fails if the last part of the path is a symbolic link.</summary>
+    /// <summary>Opens a file, failing if the last path component is a symbolic link.</summary>
     /// <exception cref="IOException">The file cannot be opened.</exception>
     public static SafeFileHandle Open(string path, int flags, uint mode = 0)
     {
@@ -70,8 +70,8 @@ public static unsafe partial class LibC
     }
 
     /// <summary>
-    /// Reads the start of a file that another user writes. Does not follow a link, does not block, and reads at most
-    /// <paramref name="maxBytes"/>.
+    /// Reads up to <paramref name="maxBytes"/> bytes from the start of a file controlled by another user, without blocking or following a
+    /// symbolic link.
     /// </summary>
     public static byte[] ReadStart(string path, int maxBytes)
     {
@@ -80,7 +80,7 @@ public static unsafe partial class LibC
         return buffer[..Read(file, buffer)];
     }
 
-    /// <summary>Reads once from a pipe or a file.</summary>
+    /// <summary>Performs a single read from a pipe or file.</summary>
     public static int Read(SafeHandle file, Span<byte> buffer)
     {
         fixed (byte* memory = buffer)
@@ -100,25 +100,23 @@ public static unsafe partial class LibC
         }
     }
 
-    /// <summary>
-    /// Makes a directory durable, for example after a file in it was renamed. Repeats the call after an interruption.
-    /// </summary>
+    /// <summary>Flushes a directory to disk, for example to make a rename durable. Retries on EINTR.</summary>
     public static int SyncDirectory(SafeHandle directory) => Retry(static handle => fsync(handle), directory);
 
-    /// <summary>Makes the content of a file durable, and the metadata that is necessary to read it.</summary>
+    /// <summary>Flushes a file's data to disk, along with the metadata needed to read it back.</summary>
     public static int SyncData(SafeHandle file) => Retry(static handle => fdatasync(handle), file);
 
-    /// <summary>Gets the type of the file system of a path. 0 if unknown.</summary>
+    /// <summary>Gets the file system type for a path, or 0 if it is unknown.</summary>
     public static long FileSystemType(string path)
     {
         byte* buffer = stackalloc byte[512];
         return statfs(path, buffer) == 0 ? *(long*)buffer : 0;
     }
 
-    /// <summary>Creates an exception with the error text of the last system call.</summary>
+    /// <summary>Creates an exception for the last system call error.</summary>
     public static IOException Failure(string what) => Failure(what, Marshal.GetLastPInvokeError());
 
-    /// <summary>Creates an exception with the text of an error number.</summary>
+    /// <summary>Creates an exception for the specified errno value.</summary>
     public static IOException Failure(string what, int errno) => new($"{what}: {Marshal.GetPInvokeErrorMessage(errno)}", errno);
 
     internal static nint RejectLinuxLibrary(string name) =>

@@ -5,8 +5,8 @@ using System.ComponentModel;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Constants of the Linux kernel that have the same value on x64 and arm64. <see cref="ArchitectureConstants"/> has the others. The names are
-/// those of the kernel headers. A test compares all values with these headers.
+/// Linux kernel constants shared by x64 and arm64. See <see cref="ArchitectureConstants"/> for those that differ. Names match the kernel
+/// headers, and a test verifies the values against them.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Linux
@@ -94,7 +94,7 @@ public static class Linux
     public const int SO_SNDBUFFORCE = 32;
     public const int SO_RCVBUFFORCE = 33;
 
-    // unistd.h. All architectures have the same numbers for system calls since Linux 5.1.
+    // unistd.h. System calls added since Linux 5.1 have the same number across architectures.
     public const int SYS_pidfd_send_signal = 424;
     public const int SYS_pidfd_open = 434;
     public const int SYS_close_range = 436;

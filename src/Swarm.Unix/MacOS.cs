@@ -5,7 +5,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix;
 
-/// <summary>The system calls of macOS that .NET does not provide. The constants are those of its headers, and differ from Linux.</summary>
+/// <summary>
+/// macOS system calls that .NET does not expose. Constants come from the macOS headers and can differ from their Linux counterparts.
+/// </summary>
 [SupportedOSPlatform("macos")]
 internal static partial class MacOS
 {
@@ -15,17 +17,17 @@ internal static partial class MacOS
     private const int Interrupted = 4;
     private const int NotADirectory = 20;
 
-    // Offsets of struct stat with 64-bit inodes. It has 144 bytes.
+    // Field offsets in the 64-bit inode version of struct stat (144 bytes).
     private const int StatusSize = 256;
     private const int ModeOffset = 4;
     private const int InodeOffset = 8;
     private const int UserOffset = 16;
     private const int GroupOffset = 20;
 
-    // On x64, the functions without a suffix use an older structure.
+    // On x64, functions without the $INODE64 suffix use the legacy struct layout.
     private static bool HasSuffix => RuntimeInformation.ProcessArchitecture == Architecture.X64;
 
-    /// <summary>Opens a directory. The handle is invalid after an error.</summary>
+    /// <summary>Opens a directory. Returns an invalid handle on failure.</summary>
     public static SafeFileHandle TryOpenDirectory(string path)
     {
         int descriptor;

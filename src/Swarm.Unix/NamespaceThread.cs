@@ -9,13 +9,16 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>Runs code that enters a network namespace. A thread of the thread pool would stay in the namespace. Thread-safe.</summary>
+/// <summary>
+/// Runs code that enters a network namespace on a dedicated thread, so that no thread pool thread is left in that namespace. This class is
+/// thread-safe.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
 public static class NamespaceThread
 {
-    // A new thread is in the namespace of the thread that starts it. .NET starts its threads for sockets and signals when they are first needed,
-    // and they start threads of the pool. So they must exist before any code runs in another namespace.
+    // Threads inherit their creator's namespace. .NET starts its socket and signal threads lazily, and those in turn create thread pool
+    // threads, so force them to start before any code switches namespaces.
     static NamespaceThread()
     {
         if (OperatingSystem.IsLinux())
@@ -25,7 +28,9 @@ public static class NamespaceThread
         }
     }
 
-    /// <summary>Runs a synchronous function on a new thread, and waits for its result. Its exceptions are thrown unchanged.</summary>
+    /// <summary>
+    /// Runs a synchronous function on a new thread and waits for the result. Exceptions propagate to the caller unchanged.
+    /// </summary>
     public static T Run<T>(Func<T> work)
     {
         T result = default!;
@@ -51,7 +56,7 @@ public static class NamespaceThread
         return result;
     }
 
-    /// <summary>Runs a synchronous function in the network namespace with this file, such as <c>/proc/12/ns/net</c>.</summary>
+    /// <summary>Runs a synchronous function in the network namespace at the specified path, such as <c>/proc/12/ns/net</c>.</summary>
     /// <exception cref="IOException">This process cannot enter the namespace.</exception>
     public static T RunIn<T>(string path, Func<T> work) =>
         Run(() =>

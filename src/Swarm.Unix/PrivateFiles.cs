@@ -9,8 +9,8 @@ using Microsoft.Win32.SafeHandles;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Creates files that only their owner can access, and replaces them durably. Works on Linux, macOS and Windows. On Windows, the system and
-/// the administrators have access too, like root on other systems. Thread-safe.
+/// Creates and durably replaces owner-only files on Linux, macOS and Windows. On Windows, SYSTEM and Administrators also have access, as
+/// root does on Unix. This class is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PrivateFiles
@@ -20,7 +20,10 @@ public static class PrivateFiles
     private const int MaxMoveAttempts = 100;
     private const int MoveDelayMilliseconds = 20;
 
-    /// <summary>Creates a directory if it does not exist. An existing directory and new parents keep the usual permissions.</summary>
+    /// <summary>
+    /// Creates a private directory if it does not exist. An existing directory is left unchanged, and missing parents get default
+    /// permissions.
+    /// </summary>
     /// <param name="others">Permissions for other users. Ignored on Windows.</param>
     public static void CreateDirectory(string path, UnixFileMode others = UnixFileMode.None)
     {
@@ -38,7 +41,9 @@ public static class PrivateFiles
         }
     }
 
-    /// <summary>Opens a file without a buffer. A new file has its permissions from the start. An existing file keeps its permissions.</summary>
+    /// <summary>
+    /// Opens an unbuffered file stream. New files are owner-only from the moment they are created; existing files keep their permissions.
+    /// </summary>
     public static FileStream Open(string path, FileMode mode, FileAccess access, FileShare share, FileOptions options = FileOptions.None)
     {
         if (mode == FileMode.Open)
@@ -71,7 +76,7 @@ public static class PrivateFiles
         );
     }
 
-    /// <summary>Removes the permissions of other users from an existing file or socket.</summary>
+    /// <summary>Restricts access to an existing file or socket to its owner.</summary>
     public static void Restrict(string path)
     {
         if (OperatingSystem.IsWindows())
@@ -85,20 +90,19 @@ public static class PrivateFiles
     }
 
     /// <summary>
-    /// Renames a file. Windows rejects this while another program reads one of the files, for example a virus scanner. Then this method
-    /// tries again for 2 seconds.
+    /// Renames a file. On Windows, retries for up to 2 seconds if another process, such as a virus scanner, has either file open.
     /// </summary>
     public static void Move(string from, string to, bool overwrite) =>
         RetryWhileInUse(() => File.Move(from, to, overwrite), OperatingSystem.IsWindows() ? MaxMoveAttempts : 1);
 
-    /// <summary>Makes new names in a directory durable. .NET has no API for this.</summary>
+    /// <summary>Flushes directory entries to disk. .NET has no API for this.</summary>
     /// <exception cref="IOException">The directory cannot be opened or flushed. <see cref="Exception.HResult"/> is the error number.</exception>
     public static void SyncDirectory(string path)
     {
-        // NTFS journals changes of names in order with the files. So Windows needs no call.
+        // Windows needs no flush, because NTFS journals directory changes in order with file changes.
         if (OperatingSystem.IsLinux())
         {
-            // EINVAL: the file system does not support this call. Some in-memory and network file systems return this error.
+            // Ignore EINVAL, which some in-memory and network file systems return because they cannot fsync a directory.
             using SafeFileHandle directory = LibC.TryOpen(path, Linux.O_RDONLY | ArchitectureConstants.Current.O_DIRECTORY);
             if (directory.IsInvalid || (LibC.SyncDirectory(directory) < 0 && Marshal.GetLastPInvokeError() != Linux.EINVAL))
             {
@@ -107,7 +111,7 @@ public static class PrivateFiles
         }
         else if (OperatingSystem.IsMacOS())
         {
-            // On macOS, fsync leaves the data in the cache of the drive. .NET uses F_FULLFSYNC instead.
+            // On macOS, fsync does not flush the drive cache. FlushToDisk uses F_FULLFSYNC, which does.
             using SafeFileHandle directory = MacOS.TryOpenDirectory(path);
             RandomAccess.FlushToDisk(directory.IsInvalid ? throw CreateSyncError(path) : directory);
         }
@@ -137,7 +141,7 @@ public static class PrivateFiles
         return new IOException($"cannot flush directory {path} to disk: {Marshal.GetPInvokeErrorMessage(number)}", number);
     }
 
-    // An open target causes "access denied", and an open source a sharing violation.
+    // Windows reports "access denied" if the destination is open, and a sharing violation if the source is.
     private static bool IsInUse(Exception e) => e is UnauthorizedAccessException or IOException { HResult: SharingViolation };
 
     [SupportedOSPlatform("windows")]
@@ -153,7 +157,7 @@ public static class PrivateFiles
         ];
         var rules = new T();
 
-        // Folders such as C:\ProgramData let all users read what is created in them.
+        // Disable inheritance, because folders such as C:\ProgramData grant all users read access.
         rules.SetAccessRuleProtection(isProtected: true, preserveInheritance: false);
         foreach (SecurityIdentifier identity in allowed)
         {

@@ -5,19 +5,21 @@ using System.Runtime.Versioning;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Gives each container its own copy of a unix socket. A server that restarts creates a new socket, but a container keeps the file that it
-/// has mounted. So <see cref="Renew"/> mounts the new socket over all copies. A container with a shared copy sees the new socket at once.
-/// The copies are in a directory beside the socket.
+/// Manages per-container copies (hard links) of a Unix socket, stored in a directory next to it. A restarted server creates a new socket
+/// while containers still have the old one mounted, so <see cref="Renew"/> bind-mounts the new socket over every copy. Containers whose
+/// copy is on a shared mount see it immediately.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
 public static class SocketCopies
 {
-    /// <summary>Creates a copy. Replaces an existing one.</summary>
+    /// <summary>Creates a copy of the socket, replacing any with the same name.</summary>
     /// <param name="socket">The path of the socket.</param>
-    /// <param name="name">The name of the copy. It must be a valid file name.</param>
-    /// <param name="isShared">True if a container must mount the copy with the propagation <c>rslave</c>, and then sees new sockets.</param>
-    /// <returns>The path of the copy. It is the same file as the socket, with the same owner and permissions.</returns>
+    /// <param name="name">The name of the copy, which must be a valid file name.</param>
+    /// <param name="isShared">
+    /// Set to true if the container must mount the copy with <c>rslave</c> propagation, which lets it see replacement sockets.
+    /// </param>
+    /// <returns>The path of the copy, a hard link that shares the socket's owner and permissions.</returns>
     /// <exception cref="IOException">The copy cannot be created.</exception>
     public static string Create(string socket, string name, out bool isShared)
     {
@@ -33,19 +35,19 @@ public static class SocketCopies
         return copy;
     }
 
-    /// <summary>Lets all copies lead to a new socket. Call it when the new socket accepts connections.</summary>
+    /// <summary>Points all copies at a new socket. Call this once the socket is accepting connections.</summary>
     public static void Renew(string socket)
     {
         foreach (string name in GetNames(socket))
         {
-            // Only root can mount. Without root, the containers need a restart, as with the socket of any other program.
+            // Mounting requires root. Without it, containers must be restarted to pick up the new socket.
             string copy = Path.Combine(FolderOf(socket), name);
             _ = LibC.umount2(copy, LibC.MNT_DETACH);
             _ = LibC.mount(socket, copy, null, Linux.MS_BIND, 0);
         }
     }
 
-    /// <summary>Deletes a copy. Does nothing if it does not exist.</summary>
+    /// <summary>Deletes a copy if it exists.</summary>
     /// <exception cref="IOException">The copy cannot be deleted.</exception>
     public static void Delete(string socket, string name)
     {
@@ -57,13 +59,13 @@ public static class SocketCopies
         }
     }
 
-    /// <summary>Gets the names that belong to a socket and its copies.</summary>
+    /// <summary>Gets the names of a socket's copies.</summary>
     public static string[] GetNames(string socket) =>
         Directory.Exists(FolderOf(socket)) ? [.. Directory.GetFiles(FolderOf(socket)).Select(static f => Path.GetFileName(f))] : [];
 
     private static string FolderOf(string socket) => socket + ".tasks";
 
-    // Each line starts with the id of the mount. The optional field "shared:N" means that other mounts receive the changes of this mount.
+    // Each mountinfo line starts with the mount ID. The optional "shared:N" field means that mount events propagate to other mounts.
     private static bool IsOnSharedMount(string path)
     {
         string id = FormattableString.Invariant($"{FileStatus.Get(path).MountId} ");

@@ -9,8 +9,8 @@ using System.Text;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// The file descriptor store of systemd; see sd_notify(3) and sd_listen_fds(3). The unit needs <c>FileDescriptorStoreMax</c>. systemd keeps the
-/// sockets during a restart and after a crash, and closes them when the service is stopped.
+/// A socket store backed by the systemd file descriptor store; see sd_notify(3) and sd_listen_fds(3). The unit must set
+/// <c>FileDescriptorStoreMax</c>. Sockets stay open across restarts and crashes, and are closed when the service is stopped.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
@@ -19,16 +19,16 @@ public sealed class SystemdSocketStore : ISocketStore
     private const int FirstDescriptor = 3;
     private const string Prefix = "listener-";
 
-    // It is static, so that no finalizer closes a socket before the process ends.
+    // Static so that the sockets are never finalized while the process is running.
     private static readonly Dictionary<string, Socket> Sockets = new(StringComparer.Ordinal);
 
     private readonly UnixDomainSocketEndPoint _systemd;
 
     private SystemdSocketStore(string path) => _systemd = new UnixDomainSocketEndPoint(path[0] == '@' ? '\0' + path[1..] : path);
 
-    /// <summary>Takes the sockets of the previous process. Call it once, before this process starts another one.</summary>
-    /// <param name="addresses">The addresses that this process uses. The sockets of all other addresses are closed.</param>
-    /// <returns>The store. Null if systemd has not started this process.</returns>
+    /// <summary>Takes over the sockets stored by the previous process. Call this once, before starting any child process.</summary>
+    /// <param name="addresses">The addresses this process listens on. Stored sockets for other addresses are closed.</param>
+    /// <returns>The store, or null if this process was not started by systemd.</returns>
     public static SystemdSocketStore? Open(IReadOnlyCollection<IPEndPoint> addresses)
     {
         if (Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is not (['/' or '@', ..] and var path))
@@ -45,13 +45,13 @@ public sealed class SystemdSocketStore : ISocketStore
             var handle = new SafeSocketHandle(FirstDescriptor + index, ownsHandle: true);
             if (addresses.Any(address => GetName(address) == name))
             {
-                // A child process with this socket would keep the port open after the service was stopped.
+                // A child process that inherited this socket would keep the port open after the service stops.
                 _ = LibC.fcntl(handle, LibC.F_SETFD, LibC.FD_CLOEXEC);
                 Sockets[name] = new Socket(handle);
             }
             else
             {
-                // This frees the port at once. systemd notices it, and closes its copy.
+                // Release the port immediately. systemd detects the shutdown and closes its copy.
                 _ = LibC.shutdown(handle, LibC.SHUT_RDWR);
                 handle.Dispose();
             }
@@ -80,6 +80,6 @@ public sealed class SystemdSocketStore : ISocketStore
         Sockets[GetName(address)] = socket;
     }
 
-    // A colon separates the names.
+    // Names cannot contain colons, because LISTEN_FDNAMES is colon-separated.
     private static string GetName(IPEndPoint address) => Prefix + address.ToString().Replace(':', '_');
 }

@@ -7,15 +7,16 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.Unix;
 
-/// <summary>Loads private keys, and makes them usable for the TLS library of each operating system. Thread-safe.</summary>
+/// <summary>Loads private keys and prepares them for the platform's TLS library. This class is thread-safe.</summary>
 /// <remarks>
-/// TLS of Windows runs in another process, and rejects keys that exist only in memory. So such a key needs a file in the key store of
-/// Windows. On macOS, .NET puts each key into a temporary keychain. Both files exist until the certificate is disposed, and .NET runs no
-/// finalizers when a process ends. So this class disposes them.
+/// Windows performs TLS handshakes out of process and rejects in-memory keys, so they must be written to the Windows key store. On macOS,
+/// .NET stores each key in a temporary keychain. These files remain until the certificate is disposed. Because finalizers do not run at
+/// process exit, this class disposes the certificates at that point.
 /// </remarks>
 public static class TlsKeys
 {
-    // Hash → certificate. On Windows, .NET caches credentials by this hash. So a second copy must not replace the key of the first one.
+    // Keyed by certificate hash. On Windows, .NET caches credentials by hash, so a duplicate certificate must not replace the original's
+    // key.
     private static readonly Dictionary<string, X509Certificate2> Stored = new(StringComparer.Ordinal);
 
     static TlsKeys() => AppDomain.CurrentDomain.ProcessExit += static (_, _) => DeleteAll();
@@ -23,25 +24,27 @@ public static class TlsKeys
     /// <summary>Gets the TLS versions to enable: 1.2 and 1.3, except on macOS, where .NET servers only support 1.2.</summary>
     public static SslProtocols Protocols => OperatingSystem.IsMacOS() ? SslProtocols.Tls12 : SslProtocols.Tls12 | SslProtocols.Tls13;
 
-    /// <summary>Gets a certificate that TLS can use.</summary>
-    /// <param name="certificate">A certificate with its private key. Do not dispose it, and do not dispose the result.</param>
-    /// <exception cref="CryptographicException">Windows cannot store the key, neither for this user nor for the machine.</exception>
+    /// <summary>Prepares a certificate for use with TLS.</summary>
+    /// <param name="certificate">A certificate with a private key. Do not dispose it or the returned certificate.</param>
+    /// <exception cref="CryptographicException">Windows cannot save the key in either the user or the machine key store.</exception>
     public static X509Certificate2 Prepare(X509Certificate2 certificate) =>
         OperatingSystem.IsWindows() && IsOnlyInMemory(certificate) ? Store(certificate, Import) : certificate;
 
-    /// <summary>Like <see cref="Prepare"/>, for a certificate that the caller has loaded itself. Its key is deleted when the process ends.</summary>
+    /// <summary>
+    /// Like <see cref="Prepare"/>, but takes ownership of a certificate that the caller loaded. Its key is deleted at process exit.
+    /// </summary>
     public static X509Certificate2 Adopt(X509Certificate2 certificate) =>
         OperatingSystem.IsLinux() ? certificate : Store(Prepare(certificate), static c => c);
 
-    /// <summary>Loads a certificate with its key from PKCS#12, also for an account without a profile, and checks that the key works.</summary>
-    /// <exception cref="CryptographicException">The data or the password is not valid, or the key is damaged or cannot be stored.</exception>
+    /// <summary>Loads a certificate and private key from PKCS#12 data and validates the key. Does not require a user profile.</summary>
+    /// <exception cref="CryptographicException">The data or password is invalid, or the key is corrupt or cannot be stored.</exception>
     public static X509Certificate2 LoadPkcs12(byte[] content, string? password) => RequireIntactKey(LoadIntoKeyStore(content, password));
 
-    /// <summary>Loads a certificate with its key from PEM, and checks that the key works.</summary>
-    /// <param name="certificatePem">Its first certificate is loaded.</param>
-    /// <param name="keyPem">The private key. It can be the same text.</param>
-    /// <param name="password">The password of an encrypted key. Null or empty if the key is not encrypted.</param>
-    /// <exception cref="CryptographicException">The certificate or the key is missing or damaged, or they do not belong together.</exception>
+    /// <summary>Loads a certificate and private key from PEM data and validates the key.</summary>
+    /// <param name="certificatePem">The PEM-encoded certificate. If there are several, the first is used.</param>
+    /// <param name="keyPem">The PEM-encoded private key. This can be the same string as the certificate.</param>
+    /// <param name="password">The key's password, or null or empty if the key is not encrypted.</param>
+    /// <exception cref="CryptographicException">The certificate or key is missing or corrupt, or they do not match.</exception>
     public static X509Certificate2 LoadPem(string certificatePem, string keyPem, string? password = null)
     {
         X509Certificate2 certificate;
@@ -59,17 +62,17 @@ public static class TlsKeys
         return RequireIntactKey(certificate);
     }
 
-    /// <summary>Like <see cref="LoadPem"/>, from files.</summary>
-    /// <exception cref="CryptographicException">As for <see cref="LoadPem"/>.</exception>
-    /// <exception cref="IOException">A file is missing, or cannot be read.</exception>
-    /// <exception cref="UnauthorizedAccessException">This account may not read a file.</exception>
+    /// <summary>Like <see cref="LoadPem"/>, but reads from files.</summary>
+    /// <exception cref="CryptographicException">The certificate or key is invalid; see <see cref="LoadPem"/>.</exception>
+    /// <exception cref="IOException">A file is missing or cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Access to a file is denied.</exception>
     public static X509Certificate2 LoadPemFiles(string certificatePath, string keyPath, string? password = null) =>
         LoadPem(File.ReadAllText(certificatePath), File.ReadAllText(keyPath), password);
 
-    /// <summary>Gets whether the private part of a key belongs to its public part. .NET 11 does not check this when it reads a key.</summary>
+    /// <summary>Determines whether a private key matches its public key. .NET 11 does not verify this on import.</summary>
     /// <param name="key">An <see cref="ECDsa"/> or <see cref="RSA"/> key.</param>
-    /// <exception cref="ArgumentException">The key is of another type.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="ArgumentException">The key type is not supported.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsIntact(AsymmetricAlgorithm key)
     {
@@ -86,7 +89,7 @@ public static class TlsKeys
         }
         catch (CryptographicException)
         {
-            // The key has no private part.
+            // There is no private key.
             return false;
         }
     }
@@ -98,7 +101,8 @@ public static class TlsKeys
         {
             if (!Stored.TryGetValue(hash, out X509Certificate2? stored))
             {
-                // Connections can still use a certificate that expired before the new one was issued. Then its finalizer deletes the key.
+                // Evict certificates that expired before this one was issued. Connections may still be using them, so leave key deletion to
+                // the finalizer.
                 foreach (string expired in Stored.Where(s => s.Value.NotAfter < certificate.NotBefore).Select(static s => s.Key).ToList())
                 {
                     Stored.Remove(expired);
@@ -133,7 +137,7 @@ public static class TlsKeys
         }
         catch (CryptographicException) when (OperatingSystem.IsWindows())
         {
-            // An account without a loaded profile has no key store, for example an application pool of IIS.
+            // Accounts without a loaded profile, such as IIS application pool identities, have no user key store.
             return X509CertificateLoader.LoadPkcs12(content, password, X509KeyStorageFlags.MachineKeySet);
         }
     }

@@ -8,12 +8,12 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Unix;
 
-/// <summary>Deletes a file, or a directory with its content, while other users may change the content.</summary>
+/// <summary>Deletes a file or directory tree that other users may be modifying concurrently.</summary>
 /// <remarks>
-/// <para>Each directory is opened without following links. If this program is root, it becomes the owner of the directory before it reads
-/// the names. So no other user can add or replace names after that.</para>
-/// <para>Directories in a subdirectory are first moved up to the top directory. So a tree of any depth needs only three descriptors and no
-/// recursion. Names are bytes, because they can contain invalid UTF-8.</para>
+/// <para>Directories are opened without following links. When running as root, the process takes ownership of each directory before listing
+/// it, so no other user can add or replace entries.</para>
+/// <para>Nested directories are first moved to the top of the tree, so any depth can be deleted with three descriptors and no recursion.
+/// Names are handled as bytes because they may not be valid UTF-8.</para>
 /// </remarks>
 [SupportedOSPlatform("linux")]
 internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string path)
@@ -22,14 +22,14 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     private const uint OwnerOnly = 0x1c0; // rwx------
     private const uint Unchanged = uint.MaxValue;
 
-    // Without root privileges, another process of the same user could add files forever.
+    // Limit retries: when we are not root, another process running as the same user could keep adding files indefinitely.
     private const int MaxRetries = 1000;
 
     private int _retries;
     private int _moved;
 
     /// <summary>Deletes the file or directory.</summary>
-    /// <returns>False if it does not exist.</returns>
+    /// <returns>True if it was deleted; false if it did not exist.</returns>
     public bool Run()
     {
         while (true)
@@ -77,7 +77,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         _ = RemoveDirectory(top, entry);
     }
 
-    // Deletes all files, and calls the action for each directory. Repeats this until the directory is empty.
+    // Deletes each file and calls onDirectory for each subdirectory, until the directory is empty.
     private void DeleteContent(SafeFileHandle directory, Action<byte[]> onDirectory)
     {
         byte[] buffer = new byte[BufferBytes];
@@ -116,7 +116,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
                 }
             }
 
-            // Directories that were moved up need more passes.
+            // Moving directories up requires extra passes, which do not count as retries.
             CheckRetries(_moved == moved ? ++retries : retries);
         }
     }
@@ -146,14 +146,15 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         }
     }
 
-    // Returns null if the name is no longer a directory.
+    // Returns null if the entry is no longer a directory.
     private SafeFileHandle? OpenAndOwn(SafeHandle directory, byte[] entry)
     {
         int flags = ArchitectureConstants.Current.O_DIRECTORY | ArchitectureConstants.Current.O_NOFOLLOW;
         SafeFileHandle handle = LibC.TryOpen(directory, entry, Linux.O_RDONLY | flags);
         if (handle.IsInvalid && Marshal.GetLastPInvokeError() == Linux.EACCES)
         {
-            // This user is the owner, but has no permission to read. The path in /proc leads to the opened directory, not to its name.
+            // We own the directory but cannot read it. Change its mode through /proc, which refers to the opened directory even if the
+            // entry is replaced.
             using SafeFileHandle closed = LibC.TryOpen(directory, entry, Linux.O_PATH | flags);
             if (!closed.IsInvalid && OperatingSystem.IsLinux())
             {
@@ -168,7 +169,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
             return errno is Linux.ENOENT or Linux.ENOTDIR or Linux.ELOOP ? null : throw Failure(errno);
         }
 
-        // The order is important: the former owner could change the permissions back.
+        // Take ownership first, or the previous owner could revert the permissions.
         if ((LibC.IsRoot && LibC.fchown(handle, 0, Unchanged) != 0) || LibC.fchmod(handle, OwnerOnly) != 0)
         {
             int errno = Marshal.GetLastPInvokeError();
@@ -208,7 +209,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
             nint length = LibC.syscall(ArchitectureConstants.Current.SYS_getdents64, directory, (nint)memory, buffer.Length, 0);
             int errno = length < 0 ? Marshal.GetLastPInvokeError() : 0;
 
-            // Another thread or program can delete the same directory at the same time.
+            // ENOENT means that another thread or process deleted the directory concurrently.
             return errno is 0 or Linux.ENOENT ? (int)Math.Max(length, 0) : throw Failure(errno);
         }
     }

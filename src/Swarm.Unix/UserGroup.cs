@@ -4,15 +4,15 @@ using System.Runtime.Versioning;
 
 namespace Swarm.Unix.Internal;
 
-/// <summary>Finds groups of the operating system, and gives files to them.</summary>
+/// <summary>Looks up operating system groups and sets group ownership of files.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
 public static class UserGroup
 {
     private const int BufferBytes = 64 * 1024;
 
-    /// <summary>Finds a group.</summary>
-    /// <returns>The group id. Null if there is no such group.</returns>
+    /// <summary>Looks up a group by name.</summary>
+    /// <returns>The group ID, or null if the group does not exist.</returns>
     public static unsafe uint? Find(string name)
     {
         byte[] buffer = new byte[BufferBytes];
@@ -24,7 +24,7 @@ public static class UserGroup
         }
     }
 
-    /// <summary>Whether there is a group with this id.</summary>
+    /// <summary>Determines whether a group with the specified ID exists.</summary>
     public static unsafe bool Exists(uint id)
     {
         byte[] buffer = new byte[BufferBytes];
@@ -36,8 +36,8 @@ public static class UserGroup
         }
     }
 
-    /// <summary>Sets the group of a file. Does not follow a symbolic link.</summary>
-    /// <exception cref="IOException">The file does not exist, or this program may not give it to the group.</exception>
+    /// <summary>Sets a file's group without following a symbolic link.</summary>
+    /// <exception cref="IOException">The file does not exist, or the caller is not permitted to assign this group.</exception>
     public static void SetGroup(string path, uint group)
     {
         const uint Unchanged = uint.MaxValue;

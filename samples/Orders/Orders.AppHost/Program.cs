@@ -2,15 +2,15 @@
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 
-// Run in this directory: dotnet run -- --operation publish --step deploy
-// The command aspire needs a project with the SDK Aspire.AppHost.Sdk. The variable SWARM_CLIENT or SWARM_SOCKET selects the cluster.
+// Run from this directory: dotnet run -- --operation publish --step deploy
+// The aspire CLI works only with projects that use Aspire.AppHost.Sdk. Set SWARM_CLIENT or SWARM_SOCKET to select the cluster.
 IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(args);
 builder.AddSwarmEnvironment("orders");
 
 IResourceBuilder<RedisResource> cache = builder.AddRedis("cache");
 builder.AddProject("worker", "../Orders.Worker/Orders.Worker.csproj").WithReference(cache).WaitFor(cache);
 
-// The cluster uses a new task only after its first successful probe. So no request fails during an update.
+// A new task receives no traffic until its probe succeeds, so requests don't fail during an update.
 builder
     .AddProject("web", "../Orders.Web/Orders.Web.csproj")
     .WithReference(cache)

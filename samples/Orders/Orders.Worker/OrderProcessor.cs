@@ -3,8 +3,8 @@ using StackExchange.Redis;
 
 namespace Orders.Worker;
 
-/// <summary>Removes orders from the queue in the cache, and counts them.</summary>
-/// <param name="configuration">Contains the connection string of the cache.</param>
+/// <summary>Dequeues orders from Redis and counts them.</summary>
+/// <param name="configuration">Provides the Redis connection string.</param>
 internal sealed class OrderProcessor(IConfiguration configuration) : BackgroundService
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);

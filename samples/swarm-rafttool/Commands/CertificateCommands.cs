@@ -11,15 +11,17 @@ using Swarm.Store;
 namespace Swarm.Samples.RaftTool.Commands;
 
 /// <summary>
-/// The commands <c>swarm-rafttool renew-certs</c> and <c>downgrade-key</c>. Only these commands change the state directory: the certificate
-/// and the key of the node.
+/// The <c>swarm-rafttool renew-certs</c> and <c>downgrade-key</c> commands, which rewrite the node's certificate and key. No other command
+/// modifies the state directory.
 /// </summary>
 internal static class CertificateCommands
 {
     private const string Downgraded = "EC PRIVATE KEY";
 
-    /// <summary>Creates the command <c>renew-certs</c>. It is for a cluster that was stopped until all certificates had expired.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <summary>
+    /// Creates the <c>renew-certs</c> command, which recovers a cluster whose certificates all expired while it was stopped.
+    /// </summary>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command BuildRenew(StateDirectoryOptions directoryOptions, TextWriter output, TimeProvider time) =>
         directoryOptions.CreateCommand(
@@ -64,8 +66,10 @@ internal static class CertificateCommands
             }
         );
 
-    /// <summary>Creates the command <c>downgrade-key</c>. It is for programs that can only read the older key format.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <summary>
+    /// Creates the <c>downgrade-key</c> command, which converts the key for software that only reads the older SEC 1 format.
+    /// </summary>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command BuildDowngrade(StateDirectoryOptions directoryOptions, TextWriter output) =>
         directoryOptions.CreateCommand(

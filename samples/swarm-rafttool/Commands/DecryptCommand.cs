@@ -6,11 +6,13 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
-/// <summary>The command <c>swarm-rafttool decrypt</c>: writes the log and the snapshot to another directory, without encryption.</summary>
+/// <summary>
+/// The <c>swarm-rafttool decrypt</c> command, which writes an unencrypted copy of the log and snapshot to another directory.
+/// </summary>
 internal static class DecryptCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {

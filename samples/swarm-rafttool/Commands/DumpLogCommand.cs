@@ -7,11 +7,11 @@ using Swarm.Raft;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
-/// <summary>The command <c>swarm-rafttool dump-wal</c>: prints the entries of the log.</summary>
+/// <summary>The <c>swarm-rafttool dump-wal</c> command, which prints Raft log entries.</summary>
 internal static class DumpLogCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {

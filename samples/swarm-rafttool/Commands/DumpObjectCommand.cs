@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
-/// <summary>The command <c>swarm-rafttool dump-object</c>: prints objects in the state after the last committed entry.</summary>
+/// <summary>The <c>swarm-rafttool dump-object</c> command, which prints store objects as of the last committed entry.</summary>
 internal static class DumpObjectCommand
 {
     private static readonly Dictionary<string, Func<StoreView, IEnumerable<IStoreObject>>> Kinds = new(StringComparer.Ordinal)
@@ -26,7 +26,7 @@ internal static class DumpObjectCommand
     };
 
     /// <summary>Creates the command.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {

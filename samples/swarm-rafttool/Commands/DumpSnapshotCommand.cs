@@ -7,11 +7,11 @@ using Swarm.Raft;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
-/// <summary>The command <c>swarm-rafttool dump-snapshot</c>: prints the snapshot that the log uses.</summary>
+/// <summary>The <c>swarm-rafttool dump-snapshot</c> command, which prints the current Raft snapshot.</summary>
 internal static class DumpSnapshotCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {
@@ -33,7 +33,7 @@ internal static class DumpSnapshotCommand
         });
     }
 
-    // A snapshot can be larger than the memory, so only one object is read at a time.
+    // Stream the objects, because the snapshot may not fit in memory.
     private static int Print(SnapshotReader snapshot, bool redact, TextWriter output)
     {
         foreach (IStoreObject o in snapshot.ReadObjects())

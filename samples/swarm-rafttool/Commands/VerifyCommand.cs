@@ -8,11 +8,11 @@ using Swarm.Store;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
-/// <summary>The command <c>swarm-rafttool verify</c>: reads and checks everything, and prints a summary and all errors.</summary>
+/// <summary>The <c>swarm-rafttool verify</c> command, which validates the log and snapshot and prints a summary with any errors.</summary>
 internal static class VerifyCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="directoryOptions">The options for the state directory.</param>
+    /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output) =>
         directoryOptions.CreateCommand("verify", "Read and check everything; the exit code is 1 if there are errors", [], (manager, _) =>
@@ -21,7 +21,7 @@ internal static class VerifyCommand
 
     private static int Run(StoppedManager manager, TextWriter output)
     {
-        // All records of the log and the snapshot were already checked when the directory was opened.
+        // The log and snapshot records were already verified when the directory was opened.
         RaftInitialState state = manager.Recovery.State;
         LogEntry[] entries = state.Entries.ToArray();
         output.WriteLine($"Directory : {manager.Directory}");

@@ -7,11 +7,11 @@ using Swarm.Scheduler;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl backup</c> and <c>swarmctl restore</c>.</summary>
+/// <summary>The <c>swarmctl backup</c> and <c>swarmctl restore</c> commands.</summary>
 internal static class BackupCommands
 {
     /// <summary>Creates the command that saves a backup.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Backup(Cli cli)
     {
         Argument<string> file = File();
@@ -32,7 +32,7 @@ internal static class BackupCommands
     }
 
     /// <summary>Creates the command that restores a backup.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Restore(Cli cli)
     {
         Argument<string> file = File();
@@ -83,7 +83,7 @@ internal static class BackupCommands
         }
     }
 
-    // A restore does not create nodes, so their labels are lost.
+    // Nodes and their labels aren't restored, which can leave placement constraints unsatisfiable.
     private static async Task WarnAboutConstraintsAsync(Invocation run, BackupSummary backup)
     {
         IReadOnlyList<Node> nodes = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
@@ -126,7 +126,7 @@ internal static class BackupCommands
         fields.Add("Encrypted", backup.IsEncrypted ? "yes" : "no");
         fields.Add("Size", Human.Bytes(backup.Bytes));
 
-        // In a container, .NET uses three quarters of the limit.
+        // In a container, .NET caps the heap at 75% of the memory limit.
         fields.Add(
             "Needs memory",
             $"{Human.Bytes(backup.RequiredMemory)}, or a container with {Human.Bytes(backup.RequiredMemory / 3 * 4)}"
@@ -138,7 +138,7 @@ internal static class BackupCommands
         fields.WriteTo(run.Output);
     }
 
-    // A restore does not create nodes. The user needs this table to set the labels again that placement constraints use.
+    // Nodes aren't restored, so list their labels for the user to reapply. Placement constraints may depend on them.
     private static void PrintNodes(Invocation run, BackupSummary backup)
     {
         if (backup.Nodes.Count == 0)

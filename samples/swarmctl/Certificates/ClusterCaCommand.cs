@@ -9,12 +9,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl cluster ca</c>. It has the flags of <c>docker swarm ca</c>.</summary>
+/// <summary>The <c>swarmctl cluster ca</c> command, which takes the same flags as <c>docker swarm ca</c>.</summary>
 internal static class ClusterCaCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <param name="name">The argument with the name of the cluster.</param>
+    /// <param name="cli">The CLI context.</param>
+    /// <param name="name">The cluster name argument.</param>
     public static Command Build(Cli cli, Argument<string> name)
     {
         Option<bool> rotate = new("--rotate") { Description = "Replace the root certificate and all certificates of the nodes" };
@@ -105,8 +105,8 @@ internal static class ClusterCaCommand
         );
     }
 
-    /// <summary>Formats the progress as one line.</summary>
-    /// <returns>The line.</returns>
+    /// <summary>Formats root rotation progress on one line.</summary>
+    /// <returns>The progress message.</returns>
     internal static string Format(RootRotationProgress progress)
     {
         string waiting = progress.Waiting.Count == 0 ? "" : $", waiting for {Names(progress.Waiting)}";
@@ -121,7 +121,7 @@ internal static class ClusterCaCommand
             id,
             new Reporter<RootRotationProgress>(progress =>
             {
-                // The standard output contains only the certificate.
+                // Progress goes to stderr so that stdout contains only the certificate.
                 string line = Format(progress);
                 if (!isQuiet && line != last)
                 {

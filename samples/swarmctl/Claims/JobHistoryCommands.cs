@@ -11,7 +11,7 @@ using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands of <c>swarmctl work</c> that query job history.</summary>
+/// <summary>The <c>swarmctl work</c> subcommands that query job history.</summary>
 internal static class JobHistoryCommands
 {
     private const int DefaultLimit = 100;
@@ -243,7 +243,7 @@ internal static class JobHistoryCommands
         );
     }
 
-    /// <summary>Formats a schedule's next occurrence. Empty until the leader has planned it.</summary>
+    /// <summary>Formats a schedule's next occurrence, or returns an empty string if the leader hasn't computed it yet.</summary>
     public static string FormatNext(ScheduleStatus? status) =>
         status switch
         {
@@ -252,7 +252,7 @@ internal static class JobHistoryCommands
             _ => Human.FormatTime(status.Next),
         };
 
-    /// <summary>Splits a job ID into its work and key.</summary>
+    /// <summary>Splits a job ID into a work ID and a key.</summary>
     public static GetJobRequest ParseId(string id) =>
         JobId.TryParse(id, out string? kind, out string? key)
             ? new GetJobRequest { Work = ToWork(kind), Key = key }
@@ -263,7 +263,7 @@ internal static class JobHistoryCommands
     private static string ToWork(string kind) =>
         kind.Length == 0 || kind.Contains('/', StringComparison.Ordinal) ? kind.ToLowerInvariant() : ClaimIds.OfWork(WorkKind.Job, kind);
 
-    // These commands print the wire messages for --format json.
+    // Call the gRPC API directly, because --format json prints the wire messages.
     private static Task<T> ReadAsync<T>(Invocation run, Func<JobHistory.JobHistoryClient, CallOptions, AsyncUnaryCall<T>> read) =>
         JobConnection
             .Create(run.Client)

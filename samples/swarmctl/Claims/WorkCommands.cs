@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl work …</c>.</summary>
+/// <summary>The <c>swarmctl work</c> commands.</summary>
 internal static class WorkCommands
 {
     private const int DefaultLimit = 100;
@@ -18,8 +18,8 @@ internal static class WorkCommands
     private static readonly State[] StateOrder = [State.Failed, State.Running, State.Waiting, State.Cancelled, State.Succeeded, State.Busy];
 
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "work",
@@ -91,7 +91,7 @@ internal static class WorkCommands
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
             int rows = (int)(run.Get(limit) ?? DefaultLimit);
 
-            // One more claim shows whether the list is complete.
+            // Request one extra row to detect truncation.
             int requested = rows == 0 ? 0 : rows + 1;
             IReadOnlyList<Claim> claims = run.Result.GetWord<State>(state) is { } selected
                 ? await run.Client.Work.ListClaimsAsync(found.Id, selected, requested, cancellationToken: run.Cancellation)
@@ -110,7 +110,7 @@ internal static class WorkCommands
 
     private static async Task<IReadOnlyList<Claim>> ListByStateAsync(Invocation run, WorkSummary work, int limit)
     {
-        // A complete list comes from one call. Several calls can miss a claim that changes its state between them.
+        // Try a single call first, because per-state calls can miss a claim that changes state between them.
         IReadOnlyList<Claim> all = await run.Client.Work.ListClaimsAsync(work.Id, null, limit, cancellationToken: run.Cancellation);
         if (limit == 0 || all.Count < limit)
         {
@@ -237,10 +237,10 @@ internal static class WorkCommands
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
 
-            // While a host has the work, --force does not help, and the leader says why.
+            // Don't suggest --force while a host still registers the work. The leader rejects that case with a specific error.
             if (found.Hosts == 0 && !run.Get(force))
             {
-                // The numbers of the work do not include retained jobs.
+                // Query the claims, because the summary's counts exclude retained jobs.
                 IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(found.Id, null, 1, cancellationToken: run.Cancellation);
                 Cli.Require(claims.Count == 0, $"{found.Id} is not empty. Use --force to delete what 'swarmctl work ps {found.Id}' shows");
             }
@@ -448,7 +448,7 @@ internal static class WorkCommands
 
     private static string GetHost(Claim claim, Names names)
     {
-        // The node of a lost host stays in the claim, but it is no longer the holder.
+        // A claim keeps its node ID after the host is lost, so check the lease to see whether it is still held.
         if (claim.LeaseId.Length > 0)
         {
             return names.Node(claim.NodeId);

@@ -8,12 +8,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl client …</c>.</summary>
+/// <summary>The <c>swarmctl client</c> commands.</summary>
 internal static class ClientCommands
 {
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "client",
@@ -45,7 +45,7 @@ internal static class ClientCommands
             }
             catch (SwarmException)
             {
-                // Without the file, nobody has the key of this client.
+                // The private key couldn't be saved, so the new client is unusable.
                 await run.Client.Clients.RevokeAsync(file.ClientId, run.Cancellation);
                 throw;
             }
@@ -110,5 +110,4 @@ internal static class ClientCommands
         return "in " + Human.FormatDuration(time - now).ToLowerInvariant();
     }
 
-    // Certificates are usually valid for days, and other durations have no unit for them.
 }

@@ -9,12 +9,12 @@ using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl cluster …</c>.</summary>
+/// <summary>The <c>swarmctl cluster</c> commands.</summary>
 internal static class ClusterCommands
 {
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "cluster",

@@ -5,7 +5,7 @@ using System.CommandLine.Completions;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// A place on a command line. The words before it select the command, and the flag or argument whose value is at this place. Immutable.
+/// An immutable position in a command line. The preceding words determine the current command and which flag or argument expects a value.
 /// </summary>
 internal sealed class CommandPosition
 {
@@ -14,8 +14,8 @@ internal sealed class CommandPosition
     private readonly int _arguments;
     private readonly bool _hasOnlyArguments;
 
-    /// <summary>Finds the place.</summary>
-    /// <param name="before">The complete words before the place, without the name of the program.</param>
+    /// <summary>Determines the position from the preceding words.</summary>
+    /// <param name="before">The complete words before the position, excluding the executable name.</param>
     public CommandPosition(RootCommand root, IEnumerable<string> before)
     {
         _root = root;
@@ -23,7 +23,7 @@ internal sealed class CommandPosition
         Option? last = null;
         foreach (string word in before)
         {
-            // Bash separates --format=json into three words.
+            // Bash splits --format=json into three words.
             if (word == "=")
             {
                 continue;
@@ -53,17 +53,17 @@ internal sealed class CommandPosition
         _option = last is not null && HasValue(last) ? last : null;
     }
 
-    /// <summary>Gets the command.</summary>
+    /// <summary>Gets the command that the preceding words select.</summary>
     public Command Command { get; }
 
     /// <summary>
-    /// Gets the kind of the value at this place: the first word of its name in the help, for example "service", or
-    /// <see cref="ObjectNames.RunningTask"/>. Empty if there is no value.
+    /// Gets the kind of value expected here: <see cref="ObjectNames.RunningTask"/>, the first word of the value's help placeholder (such as
+    /// "service"), or an empty string if none is expected.
     /// </summary>
     public string Kind =>
         ValueName.StartsWith(ObjectNames.RunningTask, StringComparison.Ordinal) ? ObjectNames.RunningTask : ValueName.Split(' ')[0];
 
-    /// <summary>Gets whether the value continues after the name of an object, as in <c>web=5</c>.</summary>
+    /// <summary>Gets whether the object name is followed by a value, as in <c>web=5</c>.</summary>
     public bool ContinuesAfterName => ValueName.Contains('=', StringComparison.Ordinal);
 
     private string ValueName
@@ -75,7 +75,7 @@ internal sealed class CommandPosition
                 return _option.HelpName ?? "";
             }
 
-            // The last argument can have several values.
+            // The last argument may accept multiple values.
             IList<Argument> arguments = Command.Arguments;
             Argument? argument;
             if (_arguments < arguments.Count)
@@ -97,14 +97,14 @@ internal sealed class CommandPosition
 
     private IEnumerable<Option> Options => Command.Options.Concat(_root.Options.Where(static o => o.Recursive)).Distinct();
 
-    /// <summary>Gets whether a word at this place is the first argument of the command.</summary>
-    /// <returns>False for a flag, the value of a flag, a subcommand or a later argument.</returns>
+    /// <summary>Determines whether a word at this position is the command's first argument.</summary>
+    /// <returns>False for a flag, flag value, subcommand or later argument.</returns>
     public bool IsFirstArgument(string word) =>
         _option is null && _arguments == 0 && (_hasOnlyArguments || !word.StartsWith('-')) && FindCommand(word) is null;
 
-    /// <summary>Gets the words that do not depend on the cluster: commands, flags and the fixed values of flags.</summary>
-    /// <param name="start">The first characters of the word.</param>
-    /// <returns>The words, in the order of the help.</returns>
+    /// <summary>Gets the completions that don't require a cluster: commands, flags and fixed flag values.</summary>
+    /// <param name="start">The prefix typed so far.</param>
+    /// <returns>The completions, in the order that the help lists them.</returns>
     public IEnumerable<CompletionWord> GetWords(string start)
     {
         if (_option is not null)
@@ -128,14 +128,14 @@ internal sealed class CommandPosition
     private static bool HasValue(Option option) =>
         option.Arity.MaximumNumberOfValues > 0 && option.ValueType != typeof(bool) && option.ValueType != typeof(bool?);
 
-    // Gets the flag whose value can be the next word. Of several short flags in one word, this is the last.
+    // Finds the flag that may take the next word as its value. For bundled short flags, that is the last one.
     private Option? FindOption(string word)
     {
         string[] names = word.Length > 2 && word[1] != '-' ? [.. word.Skip(1).Select(static c => $"-{c}")] : [word];
         Option? last = null;
         foreach (string name in names)
         {
-            // After a short flag with a value, the rest of the word is this value.
+            // A short flag that takes a value consumes the rest of the word.
             last = last is not null && HasValue(last) ? null : Options.FirstOrDefault(o => o.Name == name || o.Aliases.Contains(name));
             if (last is null)
             {
@@ -149,7 +149,7 @@ internal sealed class CommandPosition
     private Command? FindCommand(string word) => Command.Subcommands.FirstOrDefault(c => c.Name == word || c.Aliases.Contains(word));
 }
 
-/// <summary>A word that can follow on a command line.</summary>
-/// <param name="Value">The word.</param>
-/// <param name="Description">One line for shells that show descriptions. Can be empty.</param>
+/// <summary>A shell completion candidate.</summary>
+/// <param name="Value">The text to insert.</param>
+/// <param name="Description">A one-line description for shells that display one. May be empty.</param>
 internal readonly record struct CompletionWord(string Value, string Description);

@@ -4,10 +4,10 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Finds the command that a user probably means with an unknown word.</summary>
+/// <summary>Provides "Did you mean" suggestions for unknown commands.</summary>
 internal static class CommandSuggestion
 {
-    // Commands of docker that have another name here.
+    // Maps docker commands to their equivalents.
     private static readonly Dictionary<string, string> _habits = new(StringComparer.Ordinal)
     {
         ["ps"] = "swarmctl task ls",
@@ -27,10 +27,10 @@ internal static class CommandSuggestion
         ["swarm leave"] = "swarmd leave",
     };
 
-    /// <summary>Finds a command.</summary>
-    /// <param name="result">The parsed command line, which has an error.</param>
-    /// <param name="path">The name of the last known command, with the names of the commands before it.</param>
-    /// <returns>The complete command. Null if there is no similar command.</returns>
+    /// <summary>Finds the command that the user most likely meant.</summary>
+    /// <param name="result">The failed parse result.</param>
+    /// <param name="path">The full name of the last recognized command, such as <c>swarmctl service</c>.</param>
+    /// <returns>The full suggested command, or null if there is no close match.</returns>
     public static string? Find(ParseResult result, string path)
     {
         Command command = result.CommandResult.Command;
@@ -48,7 +48,7 @@ internal static class CommandSuggestion
             return habit;
         }
 
-        // One mistake in a short word, and more in a long word.
+        // Allow one typo in a short word and more in longer ones.
         int max = Math.Max(words[0].Length / 3, 1);
         IEnumerable<string> names = command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name));
         string? similar = SpecText.FindSimilar(words[0], names, max);

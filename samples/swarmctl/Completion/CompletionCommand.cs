@@ -5,14 +5,14 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl completion</c>, and the hidden command that its scripts call.</summary>
+/// <summary>The <c>swarmctl completion</c> command and the hidden command that its scripts call.</summary>
 internal static class CompletionCommand
 {
-    // The user waits at the prompt. Without a response in this time, only the words that the program knows are printed.
+    // Keep the prompt responsive. If the cluster doesn't answer in time, only static completions are offered.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Command Script(string shell, string script)
@@ -20,7 +20,7 @@ internal static class CompletionCommand
             var command = new Command(shell, $"Print the script for {shell}. Its first lines show how to install it");
             command.SetAction(_ =>
             {
-                // The shells need LF, also on Windows.
+                // Shells require LF line endings, even on Windows.
                 cli.Output.Write($"{script}\n");
                 return 0;
             });
@@ -36,8 +36,8 @@ internal static class CompletionCommand
         );
     }
 
-    /// <summary>Creates the hidden command <c>__complete</c>, which prints the words that can follow.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the hidden <c>__complete</c> command, which prints completion candidates.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command BuildWords(Cli cli, RootCommand root)
     {
         Argument<string[]> words = new("words") { Arity = ArgumentArity.ZeroOrMore };
@@ -87,7 +87,7 @@ internal static class CompletionCommand
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException or IOException or UnauthorizedAccessException)
         {
-            // An error message would destroy the user's command line. The command itself shows the error.
+            // Printing an error would garble the prompt. The user will see it when they run the command.
             return [];
         }
     }

@@ -8,16 +8,16 @@ using Swarm.Jobs;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Reads the names of objects for completions.</summary>
+/// <summary>Fetches object names for shell completion.</summary>
 internal static class ObjectNames
 {
-    /// <summary>The kind for tasks that are running. The kind "task" also has tasks that have ended.</summary>
+    /// <summary>The kind that matches only running tasks. The "task" kind also includes finished ones.</summary>
     public const string RunningTask = "running task";
 
-    /// <summary>Reads the names of all objects of a kind.</summary>
-    /// <param name="kind">The kind, as in the help of arguments and flags: "service", "node" and so on.</param>
+    /// <summary>Fetches the names of all objects of the given kind.</summary>
+    /// <param name="kind">The kind as it appears in help placeholders, such as "service" or "node".</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The names. Empty for an unknown kind.</returns>
+    /// <returns>The names, or an empty sequence if the kind is unknown.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public static async Task<IEnumerable<CompletionWord>> ReadAsync(SwarmClient client, string kind, CancellationToken cancellationToken) =>
         kind switch

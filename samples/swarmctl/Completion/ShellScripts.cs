@@ -2,11 +2,11 @@
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The scripts that connect shells with <c>swarmctl __complete</c>. This command prints a word, a tab and a description in each line.
+/// Shell completion scripts. They call <c>swarmctl __complete</c>, which prints a tab-separated candidate and description on each line.
 /// </summary>
 internal static class ShellScripts
 {
-    /// <summary>The script for bash. If there are no words, bash completes the names of files.</summary>
+    /// <summary>The bash script. Falls back to file name completion when there are no candidates.</summary>
     public static readonly string Bash = """
         # Add this line to ~/.bashrc:  source <(swarmctl completion bash)
         _swarmctl() {
@@ -22,7 +22,7 @@ internal static class ShellScripts
         complete -o default -F _swarmctl swarmctl
         """.ReplaceLineEndings("\n");
 
-    /// <summary>The script for zsh.</summary>
+    /// <summary>The zsh script.</summary>
     public static readonly string Zsh = """
         #compdef swarmctl
         # Add this line to ~/.zshrc, after compinit:  source <(swarmctl completion zsh)
@@ -41,7 +41,7 @@ internal static class ShellScripts
         compdef _swarmctl swarmctl
         """.ReplaceLineEndings("\n");
 
-    /// <summary>The script for fish.</summary>
+    /// <summary>The fish script.</summary>
     public static readonly string Fish = """
         # Run this command once:  swarmctl completion fish > ~/.config/fish/completions/swarmctl.fish
         function __swarmctl_complete

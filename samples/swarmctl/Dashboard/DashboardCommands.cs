@@ -7,12 +7,12 @@ using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl dashboard …</c>.</summary>
+/// <summary>The <c>swarmctl dashboard</c> commands.</summary>
 internal static class DashboardCommands
 {
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) => Cli.CreateGroup("dashboard", "Use the page that shows the cluster", Login(cli));
 
     private static Command Login(Cli cli)

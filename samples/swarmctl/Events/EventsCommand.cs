@@ -6,7 +6,7 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl events</c>.</summary>
+/// <summary>The <c>swarmctl events</c> command.</summary>
 internal static class EventsCommand
 {
     private static readonly Dictionary<string, Func<ClusterEvent, string, bool>> _filters = new(StringComparer.Ordinal)
@@ -18,7 +18,7 @@ internal static class EventsCommand
         ["node"] = static (e, value) => e.Node == value,
     };
 
-    // Without this list, a command with a wrong word would wait forever.
+    // Filter values are validated because a typo would otherwise match nothing and wait forever.
     private static readonly Dictionary<string, string[]> _values = new(StringComparer.Ordinal)
     {
         ["type"] = FilterFlag.ValuesOf<ObjectKind>(),
@@ -59,7 +59,7 @@ internal static class EventsCommand
     };
 
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         var filter = new FilterFlag("type=task, event=failed, service=web, node=node-1 or name=web.1", _filters.Keys, _values);
@@ -77,7 +77,7 @@ internal static class EventsCommand
         });
     }
 
-    // Each event is one line, also in JSON, so that programs can read the events one by one.
+    // Print one event per line, even as JSON, so that consumers can stream the output.
     private static void Print(Invocation run, FormatFlag format, ClusterEvent found)
     {
         string kind = found.Kind.ToString().ToLowerInvariant();

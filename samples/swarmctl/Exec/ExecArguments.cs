@@ -4,14 +4,14 @@ using System.CommandLine;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The arguments of <c>docker exec</c>: TASK COMMAND [ARG...]. All words after the task belong to the program, also if they start with a
+/// Handles <c>docker exec</c>-style arguments: TASK COMMAND [ARG...]. Everything after the task is passed through, even if it starts with a
 /// dash.
 /// </summary>
 internal static class ExecArguments
 {
     private const string Name = "program";
 
-    /// <summary>Creates the argument for the program.</summary>
+    /// <summary>Creates the argument for the command to run.</summary>
     public static Argument<string[]> Create() =>
         new(Name)
         {
@@ -23,9 +23,9 @@ internal static class ExecArguments
     public static Argument<string[]> CreateOptional() =>
         new(Name) { Description = "Command and arguments. They follow the image and all flags", Arity = ArgumentArity.ZeroOrMore };
 
-    /// <summary>Marks the words that are not flags of this tool.</summary>
-    /// <param name="words">The words after the name of the program.</param>
-    /// <returns>The same words, or words with two dashes after the task.</returns>
+    /// <summary>Inserts <c>--</c> so that the remote command's arguments aren't parsed as swarmctl flags.</summary>
+    /// <param name="words">The command-line arguments.</param>
+    /// <returns>The arguments, with <c>--</c> inserted after the task if needed.</returns>
     public static string[] Mark(RootCommand root, string[] words)
     {
         for (int i = 0; i < words.Length && words[i] != "--"; i++)

@@ -9,14 +9,14 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl task exec</c>. Its flags are those of <c>docker exec</c>.</summary>
+/// <summary>The <c>swarmctl task exec</c> command, whose flags match <c>docker exec</c>.</summary>
 internal static class ExecCommand
 {
     private const int BufferBytes = 32 * 1024;
     private static readonly TimeSpan SizeInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Argument<string> id = new(ObjectNames.RunningTask + " ID")
@@ -48,7 +48,7 @@ internal static class ExecCommand
         });
     }
 
-    // A name has priority over the beginning of an id.
+    // A name takes precedence over an ID prefix.
     internal static async Task<ClusterTask> FindTaskAsync(Invocation run, string reference)
     {
         string[] parts = reference.Split('.', 2);
@@ -82,12 +82,12 @@ internal static class ExecCommand
     )
     {
         CancellationToken cancellationToken = run.Cancellation;
-        // Without -i, nobody reads Ctrl-C from the terminal, so it must end this command.
+        // Without -i, input isn't forwarded, so skip raw mode to let Ctrl-C interrupt swarmctl.
         using RawMode? raw = hasTerminal && isInteractive ? RawMode.Enter() : null;
         using IDisposable? resized = hasTerminal ? WatchSize(size => exec.ResizeAsync(size, cancellationToken)) : null;
         if (isInteractive)
         {
-            // A read of a terminal cannot be cancelled. It ends with this process.
+            // Not awaited: a terminal read can't be canceled and may block until the process exits.
             _ = CopyInputAsync(streams.Input, exec, cancellationToken);
         }
         else if (!hasTerminal)
@@ -113,7 +113,7 @@ internal static class ExecCommand
             return PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => resize(GetTerminalSize()));
         }
 
-        // Windows has no signal for a new size.
+        // Windows has no SIGWINCH, so poll for size changes.
         TerminalSize last = GetTerminalSize();
         void Check(object? state)
         {
@@ -141,7 +141,7 @@ internal static class ExecCommand
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or SwarmException)
         {
-            // The program has ended, or the user has stopped the command.
+            // The remote process exited, or the user canceled the command.
         }
     }
 
@@ -153,7 +153,7 @@ internal static class ExecCommand
         }
         catch (IOException)
         {
-            // The output is not a terminal. The size of the input cannot be read.
+            // Output is redirected and the input terminal's size isn't available, so use a default.
             return new TerminalSize { Rows = 24, Columns = 80 };
         }
     }

@@ -6,18 +6,18 @@ using System.Text;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The mode in which a terminal passes on each key immediately, also Ctrl-C, and shows nothing itself. The terminal of the program in the
-/// task does this instead. Disposing restores the previous mode.
+/// Puts the terminal in raw mode, which forwards every keystroke immediately (including Ctrl-C) and leaves echoing to the remote terminal.
+/// Disposing restores the previous mode.
 /// </summary>
 internal sealed partial class RawMode : IDisposable
 {
     private const int Input = 0;
     private const int Now = 0;
 
-    // The size of the structure depends on the system. It is at most 72 bytes.
+    // The size of struct termios varies by platform, up to 72 bytes.
     private const int SettingsBytes = 256;
 
-    // The handles of the console of Windows, and the bits of their modes.
+    // Windows standard handle IDs and console mode flags.
     private const int ConsoleInput = -10;
     private const int ConsoleOutput = -11;
     private const uint ProcessedLinesAndEcho = 1 | 2 | 4;
@@ -28,8 +28,8 @@ internal sealed partial class RawMode : IDisposable
 
     private RawMode(Action restore) => _restore = restore;
 
-    /// <summary>Changes the mode of the terminal that is the standard input.</summary>
-    /// <returns>The object that restores the previous mode. Null if the standard input is not a terminal.</returns>
+    /// <summary>Switches standard input to raw mode.</summary>
+    /// <returns>An object that restores the previous mode when disposed, or null if standard input is not a terminal.</returns>
     public static RawMode? Enter() => OperatingSystem.IsWindows() ? EnterOnWindows() : EnterOnUnix();
 
     /// <inheritdoc/>
@@ -60,7 +60,7 @@ internal sealed partial class RawMode : IDisposable
             return null;
         }
 
-        // If the output is a file, its calls fail and change nothing.
+        // If output is redirected, the calls on its handle fail harmlessly.
         _ = GetConsoleMode(output, out uint outputMode);
         Encoding inputEncoding = Console.InputEncoding;
         Encoding outputEncoding = Console.OutputEncoding;

@@ -5,12 +5,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>A flag that replaces all values of a list, with two flags that add and remove single values.</summary>
-/// <param name="create">Creates a flag from its name and its description.</param>
-/// <param name="name">The name of the flag that replaces all values, with dashes. The other names end with -add and -rm.</param>
-/// <param name="values">The values in the help, for example "environment variables".</param>
-/// <param name="keyOf">Gets the part of a value that identifies it.</param>
-/// <param name="keyName">The name of this part in the help.</param>
+/// <summary>A flag that replaces a whole list, plus two flags that add and remove individual values.</summary>
+/// <param name="create">Creates a flag from a name and description.</param>
+/// <param name="name">The name of the replace flag, including dashes. The other two append -add and -rm.</param>
+/// <param name="values">What the help text calls the values, for example "environment variables".</param>
+/// <param name="keyOf">Extracts the key that identifies a value.</param>
+/// <param name="keyName">The key's placeholder in the help text.</param>
 internal sealed class EditFlags(
     Func<string, string, Option<string[]>> create,
     string name,
@@ -24,10 +24,10 @@ internal sealed class EditFlags(
     /// <summary>Gets the flag that replaces all values.</summary>
     public Option<string[]> Replace { get; } = create(name, $"Set all {values}");
 
-    /// <summary>Gets the flag that removes single values.</summary>
+    /// <summary>Gets the flag that removes individual values.</summary>
     public Option<string[]> Remove { get; } = Flag.Texts(name + "-rm", $"Remove {values}", keyName);
 
-    /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
+    /// <summary>Gets the add and remove flags, which are only needed for updates.</summary>
     public IEnumerable<Option> Edits => [_add, Remove];
 
     /// <summary>Checks whether the user set at least one of the flags.</summary>
@@ -35,11 +35,11 @@ internal sealed class EditFlags(
     /// <returns>True if a flag is set.</returns>
     public bool IsSet(ParseResult result) => result.IsSet(Replace) || Edits.Any(result.IsSet);
 
-    /// <summary>Gets the part of KEY=VALUE that identifies it.</summary>
+    /// <summary>Gets the key of a KEY=VALUE pair.</summary>
     /// <param name="text">The pair.</param>
     public static string KeyOf(string text) => SpecText.ParsePair(text).Key;
 
-    /// <summary>Changes a list as the flags say.</summary>
+    /// <summary>Applies the flags to a list.</summary>
     /// <param name="result">The parsed command line.</param>
     public void Apply(ParseResult result, RepeatedField<string> list)
     {
@@ -51,7 +51,7 @@ internal sealed class EditFlags(
         SpecFlags.Edit(list, result.GetValue(Remove), result.GetValue(_add), keyOf);
     }
 
-    /// <summary>Changes a map as the flags say.</summary>
+    /// <summary>Applies the flags to a map.</summary>
     /// <param name="result">The parsed command line.</param>
     public void Apply(ParseResult result, MapField<string, string> map)
     {

@@ -5,10 +5,10 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>A secret or config of a task, and its file in a container. Immutable.</summary>
+/// <summary>An immutable reference to a secret or config, and the file that exposes it in a container.</summary>
 internal sealed record FileReference
 {
-    /// <summary>Creates a reference to a secret or config by its name, with the name of its file if that differs.</summary>
+    /// <summary>Creates a reference to the named secret or config, with an optional target file name.</summary>
     public FileReference(string name, string? fileName = null)
     {
         Name = name;
@@ -22,21 +22,21 @@ internal sealed record FileReference
     /// <summary>Gets whether the user set the name, owner or mode of the file.</summary>
     public bool HasFile { get; private init; }
 
-    /// <summary>Gets the name of the file in the container. Default: the name of the secret or config.</summary>
+    /// <summary>Gets the file name in the container. The default is the name of the secret or config.</summary>
     internal string FileName { get; private init; }
 
-    /// <summary>Gets the id of the user who owns the file. Default: 0.</summary>
+    /// <summary>Gets the ID of the user that owns the file. The default is 0.</summary>
     public string Uid { get; init; } = "0";
 
-    /// <summary>Gets the id of the group that owns the file. Default: 0.</summary>
+    /// <summary>Gets the ID of the group that owns the file. The default is 0.</summary>
     public string Gid { get; init; } = "0";
 
-    /// <summary>Gets the permissions of the file. Default: <see cref="SwarmDefaults.SecretFileMode"/>.</summary>
+    /// <summary>Gets the file permissions. The default is <see cref="SwarmDefaults.SecretFileMode"/>.</summary>
     public uint Mode { get; init; } = SwarmDefaults.SecretFileMode;
 
     /// <summary>Parses references to secrets or configs.</summary>
-    /// <param name="text">NAME[:TARGET], separated by commas. Or the fields of one file as KEY=VALUE, separated by commas.</param>
-    /// <exception cref="SwarmException">The text has another format. <see cref="FlagRules"/> contains the reasons.</exception>
+    /// <param name="text">A comma-separated list of either NAME[:TARGET] references or the KEY=VALUE fields of a single reference.</param>
+    /// <exception cref="SwarmException">The format is invalid. See <see cref="FlagRules"/> for the possible reasons.</exception>
     public static IReadOnlyList<FileReference> ParseAll(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -45,11 +45,11 @@ internal sealed record FileReference
         return hasFields ? [ReadFields(SpecText.SplitFields(text))] : [.. text.Split(',').Select(ReadShort)];
     }
 
-    /// <summary>Creates the reference of a container to this secret.</summary>
+    /// <summary>Converts this instance to a secret reference for a container spec.</summary>
     /// <returns>A new message.</returns>
     public SecretReference ToSecret() => new() { SecretName = Name, File = ToTarget() };
 
-    /// <summary>Creates the reference of a container to this config.</summary>
+    /// <summary>Converts this instance to a config reference for a container spec.</summary>
     /// <returns>A new message.</returns>
     public ConfigReference ToConfig() => new() { ConfigName = Name, File = ToTarget() };
 

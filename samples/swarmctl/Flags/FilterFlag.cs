@@ -6,17 +6,17 @@ using Swarm.Core;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The flag --filter of lists, with the rules of docker: an object must match one value of each key. For labels, it must match all values.
+/// The <c>--filter</c> flag for list commands. As in Docker, an object must match at least one value for each key, and every label filter.
 /// </summary>
 internal sealed class FilterFlag
 {
-    /// <summary>The key for objects with a label.</summary>
+    /// <summary>The filter key that selects objects with a label.</summary>
     public const string Label = "label";
 
-    /// <summary>The key for objects without a label, as in <c>label!=KEY</c>.</summary>
+    /// <summary>The filter key that selects objects without a label, as in <c>label!=KEY</c>.</summary>
     public const string NoLabel = "label!";
 
-    // The key for objects that were created before a time.
+    // Selects objects created before a given time.
     private const string Until = "until";
 
     private static readonly string[] _allMatch = [Label, NoLabel, "node.label"];
@@ -24,9 +24,9 @@ internal sealed class FilterFlag
     private static readonly string[] _common = ["id", "name", Label];
 
     /// <summary>Creates the flag.</summary>
-    /// <param name="examples">Examples for the help.</param>
+    /// <param name="examples">Examples to show in the help text.</param>
     /// <param name="keys">The valid keys.</param>
-    /// <param name="values">The valid values of keys that have only a few. Default: null, which accepts each value.</param>
+    /// <param name="values">The allowed values for keys that have a fixed set, or null (the default) to accept any value.</param>
     public FilterFlag(string examples, IReadOnlyCollection<string> keys, IReadOnlyDictionary<string, string[]>? values = null)
     {
         Option = Flag.Many<(string Key, string Value)>("--filter", "Show only matching objects: " + examples, "KEY=VALUE", text =>
@@ -54,13 +54,13 @@ internal sealed class FilterFlag
         Option.CompletionSources.Add([.. keys.Select(static k => k + "=")]);
     }
 
-    /// <summary>Creates the flag for objects that have only an id, a name and labels, and some other keys.</summary>
-    /// <param name="examples">Examples for the other keys, each with a comma and a space after it.</param>
-    /// <param name="keys">The other keys.</param>
+    /// <summary>Creates a flag that filters by ID, name, label and any additional keys.</summary>
+    /// <param name="examples">Examples of the additional keys, each followed by a comma and a space.</param>
+    /// <param name="keys">The additional keys.</param>
     public static FilterFlag ForObjects(string examples = "", params string[] keys) =>
         new(examples + "name=web, label=KEY=VALUE or id=ID", [.. _common, .. keys]);
 
-    /// <summary>Creates the flag for <c>prune</c> commands. There, -f is the short name of --force, as in docker.</summary>
+    /// <summary>Creates the flag for <c>prune</c> commands. It has no -f alias because, as in Docker, that means --force.</summary>
     /// <returns>The flag, with the keys <see cref="Label"/>, <see cref="NoLabel"/> and <c>until</c>.</returns>
     public static FilterFlag ForPrune()
     {
@@ -71,19 +71,19 @@ internal sealed class FilterFlag
         return flag;
     }
 
-    /// <summary>Gets the values of a filter for an enum.</summary>
-    /// <typeparam name="T">The enum.</typeparam>
-    /// <returns>The names in lower case, in the order of their numbers.</returns>
+    /// <summary>Gets an enum's names as filter values.</summary>
+    /// <typeparam name="T">The enum type.</typeparam>
+    /// <returns>The lowercase names, in numeric order.</returns>
     public static string[] ValuesOf<T>()
         where T : struct, Enum => Array.ConvertAll(Enum.GetValues<T>(), static v => Wire.Name(v).ToLowerInvariant());
 
-    /// <summary>Gets the option for the parser.</summary>
+    /// <summary>Gets the underlying command-line option.</summary>
     public Option<(string Key, string Value)[]> Option { get; }
 
     /// <summary>Checks whether an object has a label.</summary>
-    /// <param name="labels">The labels of the object. Null for none.</param>
-    /// <param name="filter">KEY, or KEY=VALUE.</param>
-    /// <returns>True if the label exists and has the value.</returns>
+    /// <param name="labels">The object's labels, or null if it has none.</param>
+    /// <param name="filter">KEY or KEY=VALUE.</param>
+    /// <returns>True if the label exists and matches the value, if one is given.</returns>
     public static bool HasLabel(IDictionary<string, string>? labels, string filter)
     {
         (string key, string value) = SpecText.ParsePair(filter);
@@ -92,9 +92,9 @@ internal sealed class FilterFlag
             && (!filter.Contains('=', StringComparison.Ordinal) || actual == value);
     }
 
-    /// <summary>Checks whether an object matches all filters of the user.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="matches">Checks a filter for one of the other keys. Default: null, which means that there are none.</param>
+    /// <summary>Checks whether an object matches all the specified filters.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="matches">Evaluates a filter on an additional key, or null (the default) if there are no such keys.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, IStoreObject o, Func<string, string, bool>? matches = null) =>
         Matches(run, (key, value) => key switch
@@ -105,9 +105,9 @@ internal sealed class FilterFlag
                 _ => matches?.Invoke(key, value) == true,
             });
 
-    /// <summary>Checks whether an object matches all filters of the user.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="matches">Checks one filter.</param>
+    /// <summary>Checks whether an object matches all the specified filters.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="matches">Evaluates a single filter, given its key and value.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, Func<string, string, bool> matches) =>
         (run.Get(Option) ?? [])

@@ -7,36 +7,36 @@ using ProtoDuration = Google.Protobuf.WellKnownTypes.Duration;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// Creates flags. An invalid value causes an error with the flag, the value and the valid format. The error occurs before the command
-/// connects to the cluster.
+/// Factory methods for flags. Values are validated before connecting to the cluster, and errors name the flag, the value and the expected
+/// format.
 /// </summary>
 internal static class Flag
 {
-    // The library does not know flags, so its messages do not contain this advice.
+    // CLI-specific hints to append to the library's error messages, which never mention flags.
     private static readonly Dictionary<string, string> _advice = new(StringComparer.Ordinal)
     {
         [FlagRules.MountForm.Id] = "; repeat the flag for another mount",
         [SpecText.RepeatedPortField.Id] = "; repeat the flag for another port",
     };
 
-    /// <summary>Creates a flag for a text.</summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="valueName">The name of the value in the help.</param>
+    /// <summary>Creates a string flag.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="valueName">The value's placeholder in the help text.</param>
     public static Option<string?> Text(string name, string description, string valueName) =>
         new(name) { Description = description, HelpName = valueName };
 
-    /// <summary>Creates a flag for one of several words.</summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="words">The valid words.</param>
+    /// <summary>Creates a flag that accepts one of a fixed set of values.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="words">The allowed values.</param>
     public static Option<string?> OneOf(string name, string description, params string[] words) => OneOf(name, description, words, []);
 
-    /// <summary>Creates a flag for one of several words. It accepts more words than its help and its errors show.</summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="words">The words that are shown.</param>
-    /// <param name="hidden">The other valid words.</param>
+    /// <summary>Creates a flag that accepts one of a fixed set of values, some of them hidden.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="words">The values listed in help and error messages.</param>
+    /// <param name="hidden">Additional values that are accepted but not listed.</param>
     public static Option<string?> OneOf(string name, string description, string[] words, string[] hidden)
     {
         var option = new Option<string?>(name)
@@ -50,12 +50,12 @@ internal static class Flag
         return option;
     }
 
-    /// <summary>Creates a flag for an object that has a text form.</summary>
+    /// <summary>Creates a flag that is parsed into a reference type.</summary>
     /// <typeparam name="T">The type of the object.</typeparam>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="valueName">The name of the value in the help.</param>
-    /// <param name="parse">Parses the text. A <see cref="SwarmException"/> describes the valid format.</param>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="valueName">The value's placeholder in the help text.</param>
+    /// <param name="parse">Parses the value, or throws a <see cref="SwarmException"/> that describes the expected format.</param>
     public static Option<T?> Parsed<T>(string name, string description, string valueName, Func<string, T> parse)
         where T : class =>
         new(name)
@@ -65,12 +65,12 @@ internal static class Flag
             CustomParser = result => ParseOrReport(result, name, parse),
         };
 
-    /// <summary>Creates a flag for a value that has a format.</summary>
+    /// <summary>Creates a flag that is parsed into a value type.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="valueName">The name of the value in the help.</param>
-    /// <param name="parse">Parses the text. A <see cref="SwarmException"/> describes the valid format.</param>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="valueName">The value's placeholder in the help text.</param>
+    /// <param name="parse">Parses the value, or throws a <see cref="SwarmException"/> that describes the expected format.</param>
     public static Option<T?> Value<T>(string name, string description, string valueName, Func<string, T> parse)
         where T : struct =>
         new(name)
@@ -80,38 +80,36 @@ internal static class Flag
             CustomParser = result => ParseOrReport<T?>(result, name, text => parse(text)),
         };
 
-    /// <summary>Creates a flag for a duration.</summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
+    /// <summary>Creates a duration flag.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
     public static Option<TimeSpan?> Duration(string name, string description) => Value(name, description, "duration", GoDuration.Parse);
 
-    /// <summary>Creates a flag for the validity of a certificate.</summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <returns>The option. Its value can be days, for example <c>30d</c>.</returns>
+    /// <summary>Creates a flag for a certificate lifetime.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <returns>A duration option that also accepts days, such as <c>30d</c>.</returns>
     public static Option<TimeSpan?> Validity(string name, string description) => Value(name, description, "duration", Parse.Validity);
 
-    /// <summary>Creates a flag for a number that is not negative.</summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
+    /// <summary>Creates a flag for a non-negative integer.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
     public static Option<ulong?> Number(string name, string description) => Value(name, description, "number", Parse.Number);
 
     /// <summary>
-    /// Creates a flag for free text. The user can repeat the flag. Each value stays intact, with its commas and quotes. An empty value
-    /// clears the list.
+    /// Creates a repeatable string flag. Values are taken verbatim, including commas and quotes. An empty value clears the list.
     /// </summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="valueName">The name of the value in the help.</param>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="valueName">The value's placeholder in the help text.</param>
     public static Option<string[]> Texts(string name, string description, string valueName) =>
         Many<string>(name, description, valueName, static text => [text]);
 
     /// <summary>
-    /// Creates a flag for keys with free text. The user can repeat the flag. Each value stays intact, with its commas and quotes. An empty
-    /// value clears the list.
+    /// Creates a repeatable key-value flag. Values are taken verbatim, including commas and quotes. An empty value clears the list.
     /// </summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
     /// <returns>The option. Each value is KEY=VALUE, or KEY for a key with an empty value.</returns>
     public static Option<string[]> Pairs(string name, string description) => Many<string>(name, description, "KEY=VALUE", static text =>
         {
@@ -119,22 +117,21 @@ internal static class Flag
             return [text];
         });
 
-    /// <summary>
-    /// Creates a flag for values that never contain a comma. The user can repeat the flag, or separate the values with commas. An empty
-    /// value clears the list.
-    /// </summary>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="valueName">The name of one value in the help.</param>
+    /// <summary>Creates a repeatable flag that also accepts comma-separated values. An empty value clears the list.</summary>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="valueName">The value's placeholder in the help text.</param>
     public static Option<string[]> List(string name, string description, string valueName) =>
         Many<string>(name, description, valueName, static text => text.Split(','));
 
-    /// <summary>Creates a flag for several values that have a format. An empty value clears the list.</summary>
-    /// <typeparam name="T">The type of one value.</typeparam>
-    /// <param name="name">The name of the flag, with dashes.</param>
-    /// <param name="description">One line of help.</param>
-    /// <param name="valueName">The name of one value in the help.</param>
-    /// <param name="parse">Parses the text after the flag. A <see cref="SwarmException"/> describes the valid format.</param>
+    /// <summary>Creates a repeatable flag with a custom parser. An empty value clears the list.</summary>
+    /// <typeparam name="T">The element type.</typeparam>
+    /// <param name="name">The flag name, including dashes.</param>
+    /// <param name="description">The one-line help text.</param>
+    /// <param name="valueName">The value's placeholder in the help text.</param>
+    /// <param name="parse">
+    /// Parses one occurrence of the flag, or throws a <see cref="SwarmException"/> that describes the expected format.
+    /// </param>
     public static Option<T[]> Many<T>(string name, string description, string valueName, Func<string, IEnumerable<T>> parse) =>
         new(name)
         {
@@ -150,7 +147,7 @@ internal static class Flag
     /// <summary>Checks whether the user set a flag.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="option">The flag.</param>
-    /// <returns>False if the flag is missing, even if it has a default value.</returns>
+    /// <returns>False if the flag was omitted, even if it has a default value.</returns>
     public static bool IsSet(this ParseResult result, Option option) => result.GetResult(option) is { Implicit: false };
 
     private static T? ParseOrReport<T>(ArgumentResult result, string name, Func<string, T> parse) =>
@@ -172,15 +169,17 @@ internal static class Flag
     private static SwarmException Invalid(string[] words) =>
         new(SwarmErrorCode.InvalidArgument, $"use {string.Join(", ", words[..^1])}{(words.Length > 1 ? " or " : "")}{words[^1]}");
 
-    /// <summary>Gets the value with the name of the word of a flag from <see cref="OneOf(string, string, string[])"/>. Null without the flag.</summary>
+    /// <summary>
+    /// Gets the value of a <see cref="OneOf(string, string, string[])"/> flag as an enum, or null if the flag was omitted.
+    /// </summary>
     public static T? GetWord<T>(this ParseResult result, Option<string?> option)
         where T : struct, Enum => SpecText.ParseWord<T>(result.GetValue(option));
 
-    /// <summary>Gets the value of a flag from <see cref="Duration"/> as a message. Null without the flag.</summary>
+    /// <summary>Gets the value of a <see cref="Duration"/> flag as a Protobuf duration, or null if the flag was omitted.</summary>
     public static ProtoDuration? GetDuration(this ParseResult result, Option<TimeSpan?> option) =>
         result.GetValue(option) is { } time ? ProtoDuration.FromTimeSpan(time) : null;
 
-    /// <summary>Gives a flag other names.</summary>
+    /// <summary>Adds aliases to a flag.</summary>
     public static Option<T> WithAlias<T>(this Option<T> option, params string[] aliases)
     {
         Array.ForEach(aliases, option.Aliases.Add);

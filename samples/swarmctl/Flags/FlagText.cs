@@ -11,12 +11,12 @@ namespace Swarm.Samples.Swarmctl;
 /// </summary>
 internal static class FlagText
 {
-    /// <summary>Parses networks with their options.</summary>
+    /// <summary>Parses network attachments and their options.</summary>
     /// <param name="text">
-    /// The name or id of a network, or several of them, for example <c>back,alias=db,front</c>. The fields <c>alias</c> and
-    /// <c>driver-opt</c> belong to the network before them. Docker writes <c>name=back,alias=db</c>.
+    /// One or more network names or IDs, for example <c>back,alias=db,front</c>. The <c>alias</c> and <c>driver-opt</c> fields apply to the
+    /// preceding network. Docker's <c>name=back,alias=db</c> syntax is also accepted.
     /// </param>
-    /// <exception cref="SwarmException"><see cref="FlagRules.NetworkForm"/>: the text has another format.</exception>
+    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.NetworkForm"/>).</exception>
     public static IReadOnlyList<NetworkAttachmentConfig> ParseNetworks(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -47,8 +47,8 @@ internal static class FlagText
     }
 
     /// <summary>Parses SOURCE:TARGET[:ro|rw].</summary>
-    /// <param name="type">The type of the mount.</param>
-    /// <exception cref="SwarmException"><see cref="FlagRules.MountForm"/>: the text has another format.</exception>
+    /// <param name="type">The mount type.</param>
+    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.MountForm"/>).</exception>
     public static Mount ParseMount(MountType type, string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -64,9 +64,9 @@ internal static class FlagText
         };
     }
 
-    /// <summary>Parses a mount in memory: TARGET[:OPTION[,OPTION…]].</summary>
+    /// <summary>Parses a tmpfs mount: TARGET[:OPTION[,OPTION…]].</summary>
     /// <param name="text">The text, for example <c>/tmp:size=64m,mode=1777,ro</c>.</param>
-    /// <exception cref="SwarmException">The text has another format. <see cref="FlagRules"/> contains the reasons.</exception>
+    /// <exception cref="SwarmException">The format is invalid. See <see cref="FlagRules"/> for the possible reasons.</exception>
     public static Mount ParseTmpfs(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -102,10 +102,10 @@ internal static class FlagText
         return mount;
     }
 
-    /// <summary>Parses a kernel limit for a resource: NAME=SOFT[:HARD].</summary>
+    /// <summary>Parses a ulimit: NAME=SOFT[:HARD].</summary>
     /// <param name="text">The text, for example <c>nofile=1024:2048</c>. -1 means no limit.</param>
-    /// <returns>The limit. Without a hard limit, both limits are the same.</returns>
-    /// <exception cref="SwarmException"><see cref="FlagRules.Ulimit"/>: the text has another format.</exception>
+    /// <returns>The ulimit. The hard limit defaults to the soft limit.</returns>
+    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.Ulimit"/>).</exception>
     public static ContainerSpec.Types.Ulimit ParseUlimit(string text)
     {
         (string name, string values) = SpecText.ParsePair(text);
@@ -123,7 +123,7 @@ internal static class FlagText
 
     /// <summary>Parses a generic resource: KIND=COUNT.</summary>
     /// <param name="text">The text, for example <c>gpu=2</c>.</param>
-    /// <exception cref="SwarmException"><see cref="FlagRules.GenericResource"/>: the text has another format.</exception>
+    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.GenericResource"/>).</exception>
     public static GenericResource ParseGenericResource(string text)
     {
         (string kind, string value) = SpecText.ParsePair(text);

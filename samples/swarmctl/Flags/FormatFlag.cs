@@ -4,12 +4,12 @@ using Google.Protobuf;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flag --format, also called --output. It selects JSON or a template.</summary>
+/// <summary>The <c>--format</c> flag (alias <c>--output</c>), which selects JSON or template output.</summary>
 internal sealed class FormatFlag
 {
     private static readonly string[] _words = ["json", "text"];
 
-    // Plain text is the default here. Docker users request it with this flag.
+    // Accepted for Docker compatibility. Plain text is already the default.
     private readonly Option<bool> _pretty = new("--pretty") { Hidden = true };
 
     /// <summary>Creates the flag.</summary>
@@ -21,11 +21,11 @@ internal sealed class FormatFlag
         Option.CompletionSources.Add(_words);
     }
 
-    /// <summary>Gets the option for the parser.</summary>
+    /// <summary>Gets the underlying command-line option.</summary>
     public Option<OutputFormat?> Option { get; }
 
-    /// <summary>Creates the flags of an <c>inspect</c> command. There, docker also has the short name -f.</summary>
-    /// <returns>The flag --format. <see cref="Symbols"/> contains all flags.</returns>
+    /// <summary>Creates the flag for an <c>inspect</c> command, with Docker's <c>-f</c> alias.</summary>
+    /// <returns>The format flag. Add its <see cref="Symbols"/> to the command.</returns>
     public static FormatFlag ForInspect()
     {
         var flag = new FormatFlag();
@@ -33,7 +33,7 @@ internal sealed class FormatFlag
         return flag;
     }
 
-    /// <summary>Gets all flags of an <c>inspect</c> command.</summary>
+    /// <summary>Gets the flags to add to an <c>inspect</c> command.</summary>
     public IEnumerable<Symbol> Symbols => [Option, _pretty];
 
     /// <summary>Gets whether the user selected JSON.</summary>
@@ -42,9 +42,9 @@ internal sealed class FormatFlag
     public bool IsJson(ParseResult result) => result.GetValue(Option) is { IsJson: true };
 
     /// <summary>Prints one object if the user selected JSON or a template.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="message">The object.</param>
-    /// <returns>False if the user wants plain text. Then nothing is printed.</returns>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="message">The object to print.</param>
+    /// <returns>False if plain text was selected, in which case nothing is printed.</returns>
     public bool TryPrint(Invocation run, IMessage message)
     {
         switch (run.Get(Option))
@@ -60,14 +60,14 @@ internal sealed class FormatFlag
         }
     }
 
-    /// <summary>Prints the objects of an <c>inspect</c> command, with an empty line between texts.</summary>
+    /// <summary>Prints each object named in an <c>inspect</c> command. Plain-text entries are separated by a blank line.</summary>
     /// <typeparam name="T">The type of the objects.</typeparam>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="ids">The argument with the ids or names.</param>
-    /// <param name="find">Finds an object.</param>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="ids">The argument that holds the IDs or names.</param>
+    /// <param name="find">Looks up an object by ID or name.</param>
     /// <param name="print">Prints an object as plain text.</param>
-    /// <returns>Completes after the last object.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">An object was not found. The others were printed.</exception>
+    /// <returns>A task that completes when all objects have been printed.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">An object was not found. The others are still printed.</exception>
     public Task PrintEachAsync<T>(Invocation run, Argument<string[]> ids, Func<string, Task<T>> find, Func<T, Task> print)
         where T : IMessage
     {
@@ -91,14 +91,14 @@ internal sealed class FormatFlag
     }
 }
 
-/// <summary>The value of <c>--format</c> or <c>--output</c>. Immutable.</summary>
+/// <summary>The parsed, immutable value of <c>--format</c> or <c>--output</c>.</summary>
 /// <param name="IsJson">True for JSON.</param>
-/// <param name="Template">The template. Null for plain text or JSON.</param>
+/// <param name="Template">The template, or null for plain text or JSON.</param>
 internal sealed record OutputFormat(bool IsJson, Template? Template)
 {
     /// <summary>Parses the value of the flag.</summary>
     /// <param name="text">"json", "text", "table" or a template.</param>
-    /// <exception cref="Swarm.Core.SwarmException">The text is not a format, or the template is invalid.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">The format is unknown, or the template is invalid.</exception>
     public static OutputFormat Parse(string text)
     {
         if (text is "json" or "text" or "table")

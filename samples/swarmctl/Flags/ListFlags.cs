@@ -3,15 +3,15 @@ using System.CommandLine;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags of each <c>ls</c> command.</summary>
+/// <summary>The flags shared by all <c>ls</c> commands.</summary>
 internal sealed class ListFlags
 {
-    /// <summary>Gets the flag that prints only ids.</summary>
+    /// <summary>Gets the flag that prints only IDs.</summary>
     public Option<bool> Quiet { get; } = new("--quiet", "-q") { Description = "Only display IDs" };
 
-    /// <summary>Gets the flag that selects a table or JSON.</summary>
+    /// <summary>Gets the output format flag.</summary>
     public FormatFlag Format { get; } = new();
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags to add to a command.</summary>
     public IEnumerable<Symbol> Symbols => [Quiet, Format.Option];
 }

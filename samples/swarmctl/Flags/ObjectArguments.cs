@@ -3,7 +3,9 @@ using System.CommandLine;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Creates the arguments that name objects. The shell completes them by the first word of their name.</summary>
+/// <summary>
+/// Creates arguments that identify objects. Shell completion infers the object kind from the first word of the argument name.
+/// </summary>
 internal static class ObjectArguments
 {
     public static Argument<string> Id(string kind, string suffix = "ID", string help = "") =>

@@ -4,10 +4,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Parses numbers. The exceptions describe the valid format. <see cref="Flag"/> adds the flag and its value.</summary>
+/// <summary>
+/// Parses numbers and durations. Errors describe only the expected format; <see cref="Flag"/> adds the flag name and value.
+/// </summary>
 internal static class Parse
 {
-    /// <summary>Parses a number that is not negative.</summary>
+    /// <summary>Parses a non-negative integer.</summary>
     /// <exception cref="SwarmException">The text is not a number.</exception>
     public static ulong Number(string text)
     {
@@ -16,7 +18,7 @@ internal static class Parse
         return number;
     }
 
-    /// <summary>Parses a duration that can be several days.</summary>
+    /// <summary>Parses a duration, which may be given in days.</summary>
     /// <param name="text">The text, for example <c>30d</c> or <c>12h</c>.</param>
     /// <returns>The duration.</returns>
     /// <exception cref="SwarmException">The text is not a duration.</exception>
@@ -31,7 +33,7 @@ internal static class Parse
         return duration;
     }
 
-    /// <summary>Parses a whole number in a range.</summary>
+    /// <summary>Parses an integer within a range.</summary>
     /// <param name="min">The smallest valid number.</param>
     /// <param name="max">The largest valid number.</param>
     /// <exception cref="SwarmException">The text is not a number in this range.</exception>

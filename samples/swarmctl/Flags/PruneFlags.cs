@@ -5,23 +5,23 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags of the <c>prune</c> commands, with the names of docker. Without --force, the user must confirm the removal.</summary>
+/// <summary>Docker-compatible flags for the <c>prune</c> commands, which prompt for confirmation unless --force is set.</summary>
 internal sealed class PruneFlags
 {
     private readonly FilterFlag _filter = FilterFlag.ForPrune();
 
     private readonly Option<bool> _force = new("--force", "-f") { Description = "Do not ask before the removal" };
 
-    /// <summary>Gets the flag that skips the question, for a command without filters.</summary>
+    /// <summary>Gets just the <c>--force</c> flag, for commands that don't support filters.</summary>
     public Symbol Force => _force;
 
     /// <summary>Gets all flags.</summary>
     public IEnumerable<Symbol> Symbols => [_filter.Option, _force];
 
-    /// <summary>Removes objects and prints their names. Objects that are in use stay.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="remove">Removes the object with an id.</param>
-    /// <returns>Completes after the last object.</returns>
+    /// <summary>Removes objects and prints their names, skipping any that are in use.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="remove">Removes an object by ID.</param>
+    /// <returns>A task that completes when all objects have been processed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public static async Task RemoveAsync(Invocation run, IEnumerable<IStoreObject> objects, Func<string, Task> remove)
     {
@@ -33,7 +33,7 @@ internal sealed class PruneFlags
             }
             catch (SwarmException e) when (e.Code is SwarmErrorCode.FailedPrecondition or SwarmErrorCode.NotFound)
             {
-                // The object is in use, or somebody else has already removed it.
+                // The object is in use or has already been removed.
                 continue;
             }
 
@@ -41,9 +41,9 @@ internal sealed class PruneFlags
         }
     }
 
-    /// <summary>Asks the user whether to continue. With --force, the user does not have to answer.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="warning">One sentence: what the command will remove.</param>
+    /// <summary>Prompts the user for confirmation unless --force is set.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="warning">A sentence that describes what will be removed.</param>
     /// <returns>True to continue.</returns>
     public async Task<bool> ConfirmAsync(Invocation run, string warning)
     {
@@ -57,7 +57,7 @@ internal sealed class PruneFlags
         await writer.WriteAsync("Are you sure you want to continue? [y/N] ");
         using var reader = new StreamReader(run.Cli.OpenStreams().Input, leaveOpen: true);
 
-        // Nothing can interrupt the read from a terminal. So Ctrl-C only ends the wait.
+        // Terminal reads can't be canceled, so use WaitAsync to abandon the read on Ctrl-C.
         string? answer = await reader.ReadLineAsync(run.Cancellation).AsTask().WaitAsync(run.Cancellation);
         if (answer?.Trim().ToUpperInvariant() is "Y" or "YES")
         {
@@ -68,8 +68,8 @@ internal sealed class PruneFlags
         return false;
     }
 
-    /// <summary>Checks whether an object matches all filters of the user.</summary>
-    /// <param name="run">The run of the command.</param>
+    /// <summary>Checks whether an object matches all the specified filters.</summary>
+    /// <param name="run">The command invocation.</param>
     /// <returns>True if the object matches.</returns>
     public bool Matches(Invocation run, IStoreObject o) => _filter.Matches(run, (key, value) => key switch
             {

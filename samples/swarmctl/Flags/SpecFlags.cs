@@ -5,10 +5,10 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Converts flags to parts of a spec that several types of objects have.</summary>
+/// <summary>Helpers that apply flags to spec fields shared by several object types.</summary>
 internal static class SpecFlags
 {
-    /// <summary>Replaces all pairs of a map, for example labels.</summary>
+    /// <summary>Replaces the contents of a map, such as a set of labels.</summary>
     /// <param name="pairs">The new pairs, as KEY=VALUE.</param>
     public static void ReplacePairs(MapField<string, string> map, IEnumerable<string> pairs)
     {
@@ -21,9 +21,9 @@ internal static class SpecFlags
     }
 
     /// <summary>Converts flags to a log driver.</summary>
-    /// <param name="name">The name of the driver; null if the flag is missing.</param>
-    /// <param name="options">The options of the driver; null or empty if the flag is missing.</param>
-    /// <returns>The new driver; null for none.</returns>
+    /// <param name="name">The driver name, or null if the flag was omitted.</param>
+    /// <param name="options">The driver options, or null or empty if the flag was omitted.</param>
+    /// <returns>The resulting driver, or null if there is none.</returns>
     public static Driver? LogDriver(string? name, string[]? options, Driver? current)
     {
         if (name is null && options is not { Length: > 0 })
@@ -45,7 +45,7 @@ internal static class SpecFlags
         list.AddRange(values);
     }
 
-    /// <summary>Removes the items with some keys, and adds copies of other items. An added item replaces the items with its key.</summary>
+    /// <summary>Removes items by key, then appends copies of the added items, replacing any with the same key.</summary>
     public static void Edit<T, TKey>(RepeatedField<T> list, IEnumerable<TKey>? removed, T[]? added, Func<T, TKey> keyOf)
     {
         HashSet<TKey> changed = [.. removed ?? [], .. (added ?? []).Select(keyOf)];

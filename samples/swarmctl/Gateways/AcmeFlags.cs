@@ -4,7 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags of <c>cluster update</c> for the authority that issues the certificates of host names.</summary>
+/// <summary>The <c>cluster update</c> flags that configure the ACME CA for host name certificates.</summary>
 internal sealed class AcmeFlags
 {
     private const string UrlLabel = "swarm.acme.url";
@@ -30,9 +30,9 @@ internal sealed class AcmeFlags
     /// <summary>Gets all flags.</summary>
     public IEnumerable<Option> All => [_url, _contact, _root];
 
-    /// <summary>Adds the settings that differ from the defaults to the output of <c>inspect</c>.</summary>
-    /// <param name="fields">The output.</param>
-    /// <param name="spec">The spec of the cluster.</param>
+    /// <summary>Adds non-default ACME settings to the <c>inspect</c> output.</summary>
+    /// <param name="fields">The output fields to add to.</param>
+    /// <param name="spec">The cluster spec.</param>
     public static void AddFields(FieldList fields, ClusterSpec spec)
     {
         (string Label, string Heading)[] rows = [(UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names")];
@@ -45,9 +45,9 @@ internal sealed class AcmeFlags
         }
     }
 
-    /// <summary>Changes a cluster as the flags say. An empty value restores the default.</summary>
+    /// <summary>Applies the flags to a cluster spec. An empty value restores the default.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The spec of the cluster.</param>
+    /// <param name="spec">The cluster spec.</param>
     public void Apply(ParseResult result, ClusterSpec spec)
     {
         Set(UrlLabel, result.GetValue(_url));

@@ -11,14 +11,14 @@ using Source = Swarm.Api.Ext.HostStatus.Types.Source;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl host …</c>.</summary>
+/// <summary>The <c>swarmctl host</c> commands.</summary>
 internal static class HostCommands
 {
     private const string Kind = "swarm.ext.v1.host";
 
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup("host", "Show the host names that gateways serve, and renew their certificates", List(cli), Renew(cli));
 

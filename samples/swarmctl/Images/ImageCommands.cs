@@ -6,14 +6,14 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl image …</c>.</summary>
+/// <summary>The <c>swarmctl image</c> commands.</summary>
 internal static class ImageCommands
 {
     private const string StandardInput = "-";
 
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Pull(cli), Remove(cli));
 
@@ -37,7 +37,7 @@ internal static class ImageCommands
             );
             foreach (string path in paths.Where(static p => p != StandardInput))
             {
-                // Finds a wrong file before the nodes receive anything.
+                // Validate each file before sending anything to the nodes.
                 await ImageArchive.ReadNamesAsync(path, run.Cancellation);
             }
 
@@ -117,7 +117,7 @@ internal static class ImageCommands
 
     private static string GetName(NodeImage image) => image.Names.Concat(image.Digests).FirstOrDefault() ?? ShortId(image.Id);
 
-    // The engine removes an image with its last name, and keeps one that a container uses.
+    // The engine deletes an image when its last tag is removed, unless a container is using it.
     private static async Task RemoveUnusedAsync(Invocation run, NodeImageResults nodes, string nodeId, NodeImage image)
     {
         foreach (string name in image.Names.Append(image.Id))
@@ -191,7 +191,7 @@ internal static class ImageCommands
         });
     }
 
-    // Nodes can have different images with the same name. Then each image has its own row.
+    // A name can refer to different images on different nodes, so print one row per name and ID.
     private static void Print(Invocation run, ListFlags flags, IReadOnlyList<NodeImagesResult> nodes)
     {
         IGrouping<(string Name, string Id), NodeImage>[] images =
@@ -218,7 +218,7 @@ internal static class ImageCommands
         );
     }
 
-    // 12 digits without the algorithm, as Docker's tools show ids.
+    // Match Docker's short IDs: 12 hex digits, without the algorithm prefix.
     private static string ShortId(string id)
     {
         string digits = id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..];
@@ -226,11 +226,11 @@ internal static class ImageCommands
     }
 }
 
-/// <summary>Shows on a terminal how much data was sent. Elsewhere, it prints nothing.</summary>
-/// <param name="cli">The environment of the run.</param>
+/// <summary>Shows upload progress when the output is a terminal.</summary>
+/// <param name="cli">The CLI context.</param>
 internal sealed class SentBytes(Cli cli) : IProgress<long>, IDisposable
 {
-    // Goes to the start of the line and clears it.
+    // Carriage return, then the ANSI erase-line sequence.
     private const string Clear = "\r\u001b[K";
 
     private string _shown = "";

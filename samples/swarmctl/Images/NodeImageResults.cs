@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Selects nodes for a command, and prints the errors of single nodes. The other nodes continue.</summary>
+/// <summary>Selects the nodes for an image command, and reports per-node errors without interrupting the other nodes.</summary>
 internal sealed class NodeImageResults
 {
     private readonly Invocation _run;
@@ -19,16 +19,16 @@ internal sealed class NodeImageResults
         Ids = ids;
     }
 
-    /// <summary>Gets the ids of the selected nodes. Empty for all nodes that run containers.</summary>
+    /// <summary>Gets the IDs of the selected nodes. An empty list selects every node that runs containers.</summary>
     public IReadOnlyList<string> Ids { get; }
 
-    /// <summary>Gets whether a node had an error.</summary>
+    /// <summary>Gets whether any node reported an error.</summary>
     public bool HasFailed => _failed.Count > 0;
 
-    /// <summary>Finds the selected nodes.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="nodes">The names or ids of the nodes. Empty for all nodes that run containers.</param>
-    /// <returns>The results, without a result so far.</returns>
+    /// <summary>Resolves the selected nodes.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="nodes">Node names or IDs, or an empty list for every node that runs containers.</param>
+    /// <returns>An instance that is ready to collect results.</returns>
     /// <exception cref="SwarmException">A node does not exist.</exception>
     public static async Task<NodeImageResults> StartAsync(Invocation run, IEnumerable<string> nodes)
     {
@@ -43,12 +43,12 @@ internal sealed class NodeImageResults
     }
 
     /// <summary>Gets the name of a node.</summary>
-    /// <param name="nodeId">Its id.</param>
+    /// <param name="nodeId">The node ID.</param>
     public string GetName(string nodeId) => _names.Node(nodeId);
 
-    /// <summary>Reads results and prints the errors.</summary>
-    /// <param name="results">The results of the nodes.</param>
-    /// <returns>The results of the nodes without errors.</returns>
+    /// <summary>Collects per-node results and prints any errors.</summary>
+    /// <param name="results">The per-node results.</param>
+    /// <returns>The successful results.</returns>
     /// <exception cref="SwarmException">The call failed, or the cluster has no node that runs containers.</exception>
     public async Task<IReadOnlyList<NodeImagesResult>> ReadAsync(IAsyncEnumerable<NodeImagesResult> results)
     {
@@ -71,8 +71,8 @@ internal sealed class NodeImageResults
         return !isEmpty ? succeeded : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "no node of the cluster runs containers");
     }
 
-    /// <summary>Ends the command with an error if a node had one.</summary>
-    /// <exception cref="SwarmException">A node had an error.</exception>
+    /// <summary>Fails the command if any node reported an error.</summary>
+    /// <exception cref="SwarmException">At least one node reported an error.</exception>
     public void ThrowIfFailed()
     {
         if (HasFailed)

@@ -7,7 +7,7 @@ using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags of the <c>logs</c> commands. They are the same as in <c>docker service logs</c>.</summary>
+/// <summary>Flags for the <c>logs</c> commands, matching <c>docker service logs</c>.</summary>
 internal sealed class LogFlags
 {
     private readonly Option<bool> _follow = new("--follow", "-f") { Description = "Follow log output" };
@@ -38,14 +38,14 @@ internal sealed class LogFlags
 
     private readonly Option<bool> _noTaskIds = new("--no-task-ids") { Description = "Do not print the IDs of the tasks" };
 
-    // Scripts for docker use this flag. The lines always contain complete ids.
+    // Accepted for Docker compatibility. IDs are never truncated.
     private readonly Option<bool> _noTrunc = new("--no-trunc") { Hidden = true };
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags to add to a command.</summary>
     public IEnumerable<Option> All => [_follow, _tail, _since, _timestamps, _details, _raw, _noTaskIds, _noTrunc];
 
-    /// <summary>Gets the options for the API.</summary>
-    /// <param name="run">The run of the command.</param>
+    /// <summary>Converts the flags to log subscription options.</summary>
+    /// <param name="run">The command invocation.</param>
     public LogSubscriptionOptions GetOptions(Invocation run)
     {
         LogSubscriptionOptions options = new LogSubscriptionOptions { Follow = run.Get(_follow) }.WithLastLines(run.Get(_tail) ?? -1);
@@ -60,12 +60,12 @@ internal sealed class LogFlags
     /// <summary>Gets whether lines are printed without any prefix.</summary>
     public bool IsBare(Invocation run) => run.Get(_raw) && !run.Get(_timestamps) && !run.Get(_details);
 
-    /// <summary>Formats a line.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="message">The line.</param>
-    /// <param name="slot">The name of the slot, for example web.1.</param>
+    /// <summary>Formats a log line.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="message">The log message.</param>
+    /// <param name="slot">The slot name, for example web.1.</param>
     /// <param name="node">The name of the node.</param>
-    /// <returns>The line with everything that the user requested.</returns>
+    /// <returns>The line with the requested prefixes.</returns>
     public string Format(Invocation run, LogMessage message, string slot, string node)
     {
         string time = run.Get(_timestamps) ? Human.FormatTime(message.Timestamp) + " " : "";

@@ -4,16 +4,18 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The value of <c>--since</c>, and of the filter <c>until</c>: a time, or an age. Immutable.</summary>
-/// <param name="Time">The time. Null for an age.</param>
-/// <param name="Age">The time before now. Ignored if <paramref name="Time"/> is set.</param>
+/// <summary>An immutable absolute or relative time, used by <c>--since</c> and the <c>until</c> filter.</summary>
+/// <param name="Time">The absolute time, or null if the value is relative.</param>
+/// <param name="Age">How far back from the current time. Ignored if <paramref name="Time"/> is set.</param>
 internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
 {
     private const string Form = "use a duration such as 10m, or a time such as 2026-01-31T12:00:00Z";
 
-    /// <summary>Parses the value, with the forms that <c>docker service logs</c> accepts.</summary>
-    /// <param name="text">A duration, a time in RFC 3339, a date, or seconds since 1970. A time without a time zone is local.</param>
-    /// <exception cref="Swarm.Core.SwarmException">The text has another form.</exception>
+    /// <summary>Parses a value in the formats that <c>docker service logs</c> accepts.</summary>
+    /// <param name="text">
+    /// A duration, RFC 3339 timestamp, date or Unix time in seconds. Times without a time zone are treated as local.
+    /// </param>
+    /// <exception cref="Swarm.Core.SwarmException">The format is invalid.</exception>
     public static LogStart Parse(string text)
     {
         if (GoDuration.TryParse(text, out TimeSpan age) && age > TimeSpan.Zero)
@@ -35,6 +37,6 @@ internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
         return new LogStart(time, TimeSpan.Zero);
     }
 
-    /// <summary>Gets the time. For <c>--since</c>, this is the time of the oldest line to print.</summary>
+    /// <summary>Resolves the value to an absolute time. For <c>--since</c>, lines before this time are omitted.</summary>
     public DateTimeOffset Get(DateTimeOffset now) => Time ?? now - Age;
 }

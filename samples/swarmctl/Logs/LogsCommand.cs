@@ -7,15 +7,14 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl service logs</c>, <c>task logs</c> and <c>node logs</c>.</summary>
+/// <summary>The <c>swarmctl service logs</c>, <c>task logs</c> and <c>node logs</c> commands.</summary>
 internal static class LogsCommand
 {
-    // Limits the memory of a command that follows logs for a long time. After this number of new tasks, their lines have no
-    // slot number.
+    // Bounds memory use with --follow. After this many lookups, lines from new tasks are printed without a slot number.
     private const int MaxLookUps = 10_000;
 
-    /// <summary>Creates the command for services. As in docker's tool, the user can also select a task.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>service logs</c> command. Like Docker's, it also accepts task IDs.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ForServices(Cli cli) =>
         Create(
             cli,
@@ -35,8 +34,8 @@ internal static class LogsCommand
             }
         );
 
-    /// <summary>Creates the command for tasks.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>task logs</c> command.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ForTasks(Cli cli) =>
         Create(
             cli,
@@ -46,8 +45,8 @@ internal static class LogsCommand
             async (run, reference, selector) => selector.TaskIds.Add((await run.Client.Tasks.ResolveAsync(reference, run.Cancellation)).Id)
         );
 
-    /// <summary>Creates the command for nodes.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>node logs</c> command.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ForNodes(Cli cli) =>
         Create(
             cli,
@@ -97,14 +96,14 @@ internal static class LogsCommand
 
             if (id.Length == 0 || message.Context.NodeId.Length == 0)
             {
-                // This message comes from the manager. It says which lines are missing.
+                // This is a notice from the manager about missing lines.
                 await run.Cli.Error.WriteLineAsync("Warning: " + message.Data.ToStringUtf8().TrimEnd('\n', '\r'));
                 continue;
             }
 
             if (!tasks.ContainsKey(id) && lookedUp.Count < MaxLookUps && lookedUp.Add(id))
             {
-                // This task is newer than the list of tasks. Its node can be new, too.
+                // The task was created after the list was fetched. Its node may be new too.
                 names = await run.ReadNamesAsync();
                 tasks = await ReadTasksAsync(run, selector);
             }
@@ -114,7 +113,7 @@ internal static class LogsCommand
                     ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
                     : "";
 
-            // Without prefixes, the fragments of a long line are joined again.
+            // When there are no prefixes, reassemble long lines from their fragments.
             bool isOpen = flags.IsBare(run) && !message.Data.Span.EndsWith("\n"u8);
             await writer.WriteAsync(
                 flags.Format(run, message, names.Service(message.Context.ServiceId) + slot, names.Node(message.Context.NodeId))
@@ -130,7 +129,7 @@ internal static class LogsCommand
         }
     }
 
-    // A task must match all filters of a list, but only one filter of a log selector.
+    // List filters are ANDed but log selector fields are ORed, so query each field separately.
     private static async Task<Dictionary<string, ClusterTask>> ReadTasksAsync(Invocation run, LogSelector selector)
     {
         ListTasksRequest.Types.Filters[] filters =

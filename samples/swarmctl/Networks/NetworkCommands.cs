@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl network …</c>.</summary>
+/// <summary>The <c>swarmctl network</c> commands.</summary>
 internal static class NetworkCommands
 {
     // The flags of "docker network connect".
@@ -21,8 +21,8 @@ internal static class NetworkCommands
     ];
 
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "network",
@@ -42,7 +42,8 @@ internal static class NetworkCommands
             Remove(cli)
         );
 
-    // Users of docker try these commands. The container belongs to the engine of its node, and the managers cannot change it.
+    // Creates a stub that points Docker users to the right command. Standalone containers belong to their node's engine, so managers can't
+    // modify them.
     private static Command ForContainers(Cli cli, string name, string serviceFlag, Option[] flags)
     {
         string advice =
@@ -71,7 +72,7 @@ internal static class NetworkCommands
         Argument<string[]> ids = ObjectArguments.Ids("network");
         FormatFlag format = FormatFlag.ForInspect();
 
-        // Scripts for docker use this flag. The text always contains the users of the network.
+        // Accepted for Docker compatibility. The output always shows what is using the network.
         Option<bool> verbose = new("--verbose", "-v") { Hidden = true };
         return cli.CreateCommand("inspect", "Inspect networks", [ids, .. format.Symbols, verbose], run =>
             format.PrintEachAsync(
@@ -88,7 +89,7 @@ internal static class NetworkCommands
         var flags = new ListFlags();
         FilterFlag filter = FilterFlag.ForObjects("driver=overlay, ", "driver");
 
-        // Scripts for docker use this flag. The table never shortens its texts.
+        // Accepted for Docker compatibility. The table is never truncated.
         Option<bool> complete = new("--no-trunc") { Hidden = true };
         return cli.CreateCommand("ls", "List networks", [filter.Option, complete, .. flags.Symbols], async run =>
         {
@@ -98,7 +99,7 @@ internal static class NetworkCommands
                 ObjectNaming.GetName
             );
 
-            // "docker run --network NAME" only says that a network is not found if users cannot attach containers to it.
+            // Show Attachable because "docker run --network NAME" misleadingly reports a non-attachable network as not found.
             run.PrintList(
                 flags,
                 networks,
@@ -125,7 +126,7 @@ internal static class NetworkCommands
                 return;
             }
 
-            // The managers reject the removal of a network in use. Published ports need the ingress network, so it stays, as in docker.
+            // The managers refuse to remove networks that are in use. As in Docker, keep the ingress network, which published ports need.
             IReadOnlyList<Network> all = await run.Client.Networks.ListAsync(cancellationToken: run.Cancellation);
             await PruneFlags.RemoveAsync(run, all.Where(n => !n.IsIngress() && flags.Matches(run, n)), id =>
                 run.Client.Networks.RemoveAsync(id, run.Cancellation)

@@ -7,7 +7,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The argument and the flags of <c>network create</c>, with the names of SwarmKit and of Docker.</summary>
+/// <summary>The argument and flags for <c>network create</c>. Both SwarmKit and Docker flag names are accepted.</summary>
 internal sealed class NetworkCreateFlags
 {
     private readonly Argument<string?> _argument = new("name") { Description = "Name of the new network", Arity = ArgumentArity.ZeroOrOne };
@@ -66,10 +66,10 @@ internal sealed class NetworkCreateFlags
         Description = "Create the network for published ports again, after its removal",
     };
 
-    // Scripts for docker use this flag. All networks of this command belong to the cluster.
+    // Accepted for Docker compatibility. Networks are always swarm-scoped.
     private readonly Option<string?> _scope = Flag.OneOf("--scope", "Where the network is valid: swarm", "swarm");
 
-    // This flag of docker is for one engine.
+    // This Docker flag applies to a single engine. It is recognized only to give a helpful error.
     private readonly Option<bool> _configOnly = new("--config-only") { Hidden = true };
 
     private readonly Option<string?> _configFrom = Flag.Text(
@@ -116,7 +116,7 @@ internal sealed class NetworkCreateFlags
     /// <summary>Converts the flags to a spec.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <exception cref="SwarmException">
-    /// The name is missing, an address does not belong to a subnet, or a flag is not for networks of a cluster.
+    /// The name is missing, an address is outside every subnet, or a flag doesn't apply to cluster networks.
     /// </exception>
     public NetworkSpec ToSpec(ParseResult result)
     {
@@ -209,7 +209,7 @@ internal sealed class NetworkCreateFlags
         }
     }
 
-    // A network has no IPv4 addresses if all its subnets are IPv6 subnets, and if IPv6 is not requested in addition.
+    // An IPv6-only network has only IPv6 subnets and leaves Ipv6Enabled unset, since that flag requests dual-stack.
     private static void RemoveIpv4(NetworkSpec spec)
     {
         const string AnySubnet = "::/64";

@@ -5,11 +5,11 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl network doctor</c>.</summary>
+/// <summary>The <c>swarmctl network doctor</c> command.</summary>
 internal static class NetworkDoctorCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Option<string[]> networks = Flag.List("--network", "Check only these networks (default: all that running tasks use)", "name");

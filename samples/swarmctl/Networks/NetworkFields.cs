@@ -7,11 +7,11 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for a network.</summary>
+/// <summary>Builds the <c>network inspect</c> output.</summary>
 internal static class NetworkFields
 {
-    /// <summary>Gets the fields of a network.</summary>
-    /// <param name="users">What uses the network.</param>
+    /// <summary>Gets the fields to display for a network.</summary>
+    /// <param name="users">The objects that use the network.</param>
     public static FieldList Of(Network network, NetworkUsers users)
     {
         NetworkSpec spec = network.Spec ?? new NetworkSpec();
@@ -50,7 +50,7 @@ internal static class NetworkFields
         return fields;
     }
 
-    // A network with only IPv6 addresses does not request them in addition.
+    // IPv6-only networks don't set Ipv6Enabled, so check the subnets too.
     private static bool HasIpv6(NetworkSpec spec) =>
         spec.Ipv6Enabled || spec.Ipam?.Configs.Any(static c => c.Family == IPAMConfig.Types.AddressFamily.Ipv6) == true;
 

@@ -10,9 +10,9 @@ namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The objects that use a network.</summary>
 /// <param name="Services">The names of the services.</param>
-/// <param name="Tasks">The number of tasks with an address, without containers of users.</param>
-/// <param name="Containers">The containers of users, with their nodes.</param>
-/// <param name="Addresses">The addresses that are in use: of tasks, services, nodes and gateways.</param>
+/// <param name="Tasks">The number of tasks that hold an address, excluding standalone containers.</param>
+/// <param name="Containers">The attached standalone containers and their nodes.</param>
+/// <param name="Addresses">The addresses in use by tasks, services, nodes and gateways.</param>
 internal sealed record NetworkUsers(
     IReadOnlyList<string> Services,
     int Tasks,
@@ -21,8 +21,8 @@ internal sealed record NetworkUsers(
 )
 {
     /// <summary>Finds everything that uses a network.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <returns>The result.</returns>
+    /// <param name="run">The command invocation.</param>
+    /// <returns>The services, tasks, containers and addresses on the network.</returns>
     public static async Task<NetworkUsers> ReadAsync(Invocation run, Network network)
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
@@ -57,13 +57,15 @@ internal sealed record NetworkUsers(
         );
     }
 
-    /// <summary>Describes how many addresses of a subnet are in use.</summary>
-    /// <returns>For example <c>3 of 254 addresses</c>. An IPv6 subnet has practically no limit.</returns>
+    /// <summary>Describes a subnet's address usage.</summary>
+    /// <returns>
+    /// A string such as <c>3 of 254 addresses</c>. The total is omitted for IPv6 subnets, which are effectively unlimited.
+    /// </returns>
     public string CountAddresses(IPNetwork subnet)
     {
         int used = Addresses.Count(subnet.Contains);
 
-        // The first and the last address of an IPv4 subnet cannot be used.
+        // Exclude the IPv4 network and broadcast addresses.
         bool isIpv4 = subnet.BaseAddress.AddressFamily == AddressFamily.InterNetwork;
         long size = isIpv4 ? Math.Max(0, (1L << (32 - subnet.PrefixLength)) - 2) : 0;
         return size > 0

@@ -5,11 +5,11 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl node drain</c>.</summary>
+/// <summary>The <c>swarmctl node drain</c> command.</summary>
 internal static class DrainCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Argument<string[]> nodes = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);

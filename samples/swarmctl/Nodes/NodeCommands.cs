@@ -10,7 +10,7 @@ using Claim = Swarm.Api.Ext.Claim;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl node …</c>.</summary>
+/// <summary>The <c>swarmctl node</c> commands.</summary>
 internal static class NodeCommands
 {
     private static readonly Dictionary<string, Func<Node, string, bool>> _filters = new(StringComparer.Ordinal)
@@ -31,8 +31,8 @@ internal static class NodeCommands
     };
 
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "node",
@@ -85,14 +85,14 @@ internal static class NodeCommands
         }
     }
 
-    // Resources need only one call, and can also be read while the managers have no leader.
+    // Read the claims as raw resources, which takes one call and works without a leader.
     private static async Task<string[]> ReadLeaderOnlyWorkAsync(Invocation run, Node node)
     {
         const string Kind = "swarm.ext.v1.claim";
         const string Prefix = "leader/";
         try
         {
-            // With a filter for the kind, the manager would sort the jobs of all queues.
+            // Filter by ID prefix. Filtering by kind would make the manager sort every job in every queue.
             ListResourcesResponse claims = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
                 new ListResourcesRequest { Filters = new() { IdPrefixes = { Prefix } } },
                 cancellationToken: run.Cancellation
@@ -109,7 +109,7 @@ internal static class NodeCommands
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented or StatusCode.InvalidArgument or StatusCode.NotFound)
         {
-            // Managers of SwarmKit have no claims.
+            // SwarmKit managers don't support claims.
             return [];
         }
         catch (RpcException e)
@@ -135,7 +135,7 @@ internal static class NodeCommands
         });
     }
 
-    // The table has a column for problems only if a node has reported one, and a column for versions only during an upgrade.
+    // Show the Problem column only if a node has a problem, and the Version column only if versions differ.
     private static TextTable Table(IReadOnlyList<Node> nodes, IReadOnlyDictionary<string, string> replaced)
     {
         string[] versions = [.. nodes.Select(static n => n.GetVersion())];

@@ -6,11 +6,11 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for a node.</summary>
+/// <summary>Builds the <c>node inspect</c> output.</summary>
 internal static class NodeFields
 {
-    /// <summary>Gets the fields of a node.</summary>
-    /// <param name="leaderOnlyWork">The names of the leader-only work that the node holds.</param>
+    /// <summary>Gets the fields to display for a node.</summary>
+    /// <param name="leaderOnlyWork">The names of the leader-only work running on the node.</param>
     public static FieldList Of(Node node, IEnumerable<string> leaderOnlyWork)
     {
         var fields = new FieldList();
@@ -54,8 +54,8 @@ internal static class NodeFields
         return fields;
     }
 
-    /// <summary>Gets the status of a node as a manager.</summary>
-    /// <returns>JOINING until the manager can vote. Empty for a worker.</returns>
+    /// <summary>Gets a node's manager status.</summary>
+    /// <returns>The manager's reachability, JOINING until it can vote, LEAVING during demotion, or an empty string for a worker.</returns>
     public static string GetManagerStatus(Node node)
     {
         if (node.ManagerStatus is { Reachability: not RaftMemberStatus.Types.Reachability.Unknown } status)

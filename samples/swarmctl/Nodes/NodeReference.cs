@@ -6,19 +6,21 @@ using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Finds the nodes that users name.</summary>
+/// <summary>Resolves node references given on the command line.</summary>
 internal static class NodeReference
 {
-    /// <summary>The end of the help of each argument for nodes.</summary>
+    /// <summary>The help text appended to every node argument.</summary>
     public const string SelfHelp = ". 'self' is the node of the manager that swarmctl uses";
 
-    // The same word as in docker.
+    // Matches Docker's keyword.
     private const string Self = "self";
 
-    /// <summary>Finds a node by its id, its name, the first characters of its id, or the word <c>self</c>.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="reference">The text of the user.</param>
-    /// <exception cref="SwarmException">No node matches, or more than one, or the manager does not report its node.</exception>
+    /// <summary>Finds a node by ID, name, ID prefix or the keyword <c>self</c>.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="reference">The reference as the user typed it.</param>
+    /// <exception cref="SwarmException">
+    /// The reference is unknown or ambiguous, or it is <c>self</c> and the manager doesn't report its node ID.
+    /// </exception>
     public static async Task<Node> ResolveAsync(Invocation run, string reference) =>
         reference == Self
             ? await run.Client.Nodes.GetAsync(await GetManagerIdAsync(run), run.Cancellation)

@@ -3,21 +3,20 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c>: names in one column, then values after colons. A separate line ends the column, and a new column
-/// follows.</summary>
+/// <summary>Formats <c>inspect</c> output as aligned name-value pairs. Alignment restarts after each standalone line.</summary>
 internal sealed class FieldList
 {
     private const int Gap = 8;
 
     private readonly List<(string Name, string? Value)> _lines = [];
 
-    /// <summary>Adds a name with its value.</summary>
-    /// <param name="name">The name, with its indentation.</param>
+    /// <summary>Adds a field.</summary>
+    /// <param name="name">The field name, including any indentation.</param>
     public void Add(string name, string value) => _lines.Add((name, ": " + value));
 
-    /// <summary>Adds a name with its value if the value is not empty.</summary>
-    /// <param name="name">The name, with its indentation.</param>
-    /// <param name="value">The value; null or empty for none.</param>
+    /// <summary>Adds a field if it has a value.</summary>
+    /// <param name="name">The field name, including any indentation.</param>
+    /// <param name="value">The value, or null or empty to omit the field.</param>
     public void AddIfSet(string name, string? value)
     {
         if (!string.IsNullOrEmpty(value))
@@ -26,15 +25,15 @@ internal sealed class FieldList
         }
     }
 
-    /// <summary>Adds a heading to the column of names.</summary>
+    /// <summary>Adds a heading in the name column.</summary>
     /// <param name="name">The heading.</param>
     public void AddHeading(string name) => _lines.Add((name, ""));
 
-    /// <summary>Adds a separate line, which also ends the column.</summary>
+    /// <summary>Adds a standalone line, which restarts column alignment.</summary>
     /// <param name="text">The line.</param>
     public void AddLine(string text) => _lines.Add((text, null));
 
-    /// <summary>Adds labels below a heading, ordered by name. Adds nothing if there are no labels.</summary>
+    /// <summary>Adds labels under a heading, sorted by key. Does nothing if there are no labels.</summary>
     /// <param name="indent">The indentation of each label.</param>
     public void AddLabels(string heading, string indent, IEnumerable<KeyValuePair<string, string>>? labels)
     {
@@ -78,6 +77,6 @@ internal sealed class FieldList
         }
     }
 
-    // Names and values can come from workers. Some values, such as certificates, have several lines.
+    // Sanitize text that may come from workers, preserving line breaks in values such as certificates.
     private static string Clean(string text) => string.Join('\n', text.Split('\n').Select(ForeignText.Clean));
 }

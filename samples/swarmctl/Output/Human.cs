@@ -4,20 +4,20 @@ using Google.Protobuf.WellKnownTypes;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Formats times and sizes for people.</summary>
+/// <summary>Formats times and sizes in human-readable form.</summary>
 internal static class Human
 {
     private static readonly string[] _sizes = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 
-    /// <summary>Formats the time since an event: "30 seconds ago", "About an hour ago".</summary>
-    /// <param name="when">The time of the event; null if it is unknown.</param>
-    /// <returns>The text; empty if the time is unknown.</returns>
+    /// <summary>Formats a relative time, such as "30 seconds ago" or "About an hour ago".</summary>
+    /// <param name="when">The time of the event, or null if unknown.</param>
+    /// <returns>The formatted time, or an empty string if it is unknown.</returns>
     public static string Ago(Timestamp? when, DateTimeOffset now) =>
         when is null ? "" : FormatDuration(now - when.ToDateTimeOffset()) + " ago";
 
-    /// <summary>Formats a duration in one unit.</summary>
+    /// <summary>Formats an approximate duration using a single unit.</summary>
     /// <param name="span">The duration.</param>
-    /// <returns>The text.</returns>
+    /// <returns>The formatted duration, such as "5 minutes".</returns>
     public static string FormatDuration(TimeSpan span)
     {
         long seconds = (long)span.TotalSeconds;
@@ -38,9 +38,9 @@ internal static class Human
         };
     }
 
-    /// <summary>Formats a number of bytes in units of 1024: "24 GiB", "1.5 MiB".</summary>
+    /// <summary>Formats a size in binary units, such as "24 GiB" or "1.5 MiB".</summary>
     /// <param name="bytes">The number of bytes.</param>
-    /// <returns>The text.</returns>
+    /// <returns>The formatted size.</returns>
     public static string Bytes(long bytes)
     {
         double value = bytes;
@@ -57,13 +57,13 @@ internal static class Human
     }
 
     /// <summary>Formats a number of CPUs.</summary>
-    /// <param name="nanoCpus">The number in billionths of a CPU.</param>
-    /// <returns>The text, for example 2 or 0.5.</returns>
+    /// <param name="nanoCpus">The amount, in billionths of a CPU.</param>
+    /// <returns>The CPU count, such as "2" or "0.5".</returns>
     public static string Cpus(long nanoCpus) => (nanoCpus / 1_000_000_000m).ToString("0.#########", CultureInfo.InvariantCulture);
 
-    /// <summary>Formats a time as in RFC 3339, without unnecessary digits.</summary>
-    /// <param name="when">The time; null if it is unknown.</param>
-    /// <returns>The text; empty if the time is unknown.</returns>
+    /// <summary>Formats an RFC 3339 timestamp, trimming trailing zeros from the fractional seconds.</summary>
+    /// <param name="when">The time, or null if unknown.</param>
+    /// <returns>The formatted time, or an empty string if it is unknown.</returns>
     public static string FormatTime(Timestamp? when)
     {
         if (when is null)

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Writes objects as JSON, in the format that Protocol Buffers defines.</summary>
+/// <summary>Writes messages using the standard Protobuf JSON mapping.</summary>
 internal static class Json
 {
     private static readonly JsonFormatter.Settings _settings = JsonFormatter.Settings.Default.WithTypeRegistry(
@@ -16,17 +16,17 @@ internal static class Json
     private static readonly JsonFormatter _formatter = new(_settings.WithIndentation());
     private static readonly JsonFormatter _lineFormatter = new(_settings);
 
-    /// <summary>Writes one object.</summary>
-    /// <param name="message">The object.</param>
+    /// <summary>Writes a message as indented JSON.</summary>
+    /// <param name="message">The message to write.</param>
     public static void Write(TextWriter output, IMessage message) => output.WriteLine(Format(message));
 
-    /// <summary>Writes objects as an array.</summary>
-    /// <param name="messages">The objects.</param>
+    /// <summary>Writes messages as a JSON array.</summary>
+    /// <param name="messages">The messages to write.</param>
     public static void Write(TextWriter output, IEnumerable<IMessage> messages) =>
         output.WriteLine("[" + string.Join(",\n", messages.Select(Format)) + "]");
 
-    /// <summary>Formats one object in one line.</summary>
-    /// <param name="message">The object.</param>
+    /// <summary>Formats a message as single-line JSON.</summary>
+    /// <param name="message">The message to format.</param>
     /// <returns>The JSON text.</returns>
     public static string FormatLine(IMessage message) => FormatWith(_lineFormatter, message);
 
@@ -40,7 +40,7 @@ internal static class Json
         }
         catch (InvalidOperationException e)
         {
-            // The object contains a payload of a type that only an executor knows.
+            // The message has an executor-specific payload whose type isn't registered.
             throw new SwarmException(SwarmErrorCode.Unimplemented, "cannot write this object as JSON: " + e.Message, e);
         }
     }

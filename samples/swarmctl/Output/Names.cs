@@ -7,10 +7,10 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Finds the names of services, nodes and networks by their ids.</summary>
-/// <param name="services">The services by id.</param>
-/// <param name="nodes">The names of nodes by id.</param>
-/// <param name="networks">The names of networks by id.</param>
+/// <summary>Maps service, node and network IDs to names.</summary>
+/// <param name="services">Services keyed by ID.</param>
+/// <param name="nodes">Node names keyed by ID.</param>
+/// <param name="networks">Network names keyed by ID.</param>
 internal sealed partial class Names(
     IReadOnlyDictionary<string, Service> services,
     IReadOnlyDictionary<string, string> nodes,
@@ -20,8 +20,8 @@ internal sealed partial class Names(
     private static readonly Dictionary<string, string> _none = [];
 
     /// <summary>Reads the names from the cluster.</summary>
-    /// <param name="resolve">False to use ids instead of names.</param>
-    /// <param name="cancellationToken">Stops the call.</param>
+    /// <param name="resolve">False to skip the lookup and display IDs instead.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     public static async Task<Names> ReadAsync(SwarmClient client, bool resolve, CancellationToken cancellationToken)
     {
         if (!resolve)
@@ -39,44 +39,44 @@ internal sealed partial class Names(
         );
     }
 
-    /// <summary>Sorts objects by their names. Numbers count with their value, so node-2 is before node-10.</summary>
+    /// <summary>Sorts objects by name in natural order, so node-2 comes before node-10.</summary>
     /// <typeparam name="T">The type of the objects.</typeparam>
     /// <param name="name">Gets the name of an object.</param>
-    /// <returns>The sorted objects. Objects with the same name keep their order.</returns>
+    /// <returns>The sorted objects. The sort is stable.</returns>
     public static T[] Sort<T>(IEnumerable<T> objects, Func<T, string> name) =>
         [.. objects.OrderBy(o => SortKey(name(o)), StringComparer.Ordinal)];
 
-    /// <summary>Gets a text that sorts like a name, and numbers in the name by their value. Compare it by ordinals.</summary>
-    /// <returns>The text.</returns>
+    /// <summary>Gets a key that puts names in natural order when compared ordinally.</summary>
+    /// <returns>The name with its numbers zero-padded.</returns>
     public static string SortKey(string name) => Number().Replace(name, static n => n.Value.PadLeft(20, '0'));
 
-    /// <summary>Gets the name of a node. If the node has no name, this is its hostname.</summary>
-    /// <returns>The name; empty for none.</returns>
+    /// <summary>Gets a node's name, falling back to its hostname.</summary>
+    /// <returns>The name, or an empty string if the node has neither.</returns>
     public static string NodeName(Node node) =>
         node.Spec?.Annotations is { Name.Length: > 0 } annotations ? annotations.Name : node.Description?.Hostname ?? "";
 
     /// <summary>Gets the name of a service.</summary>
-    /// <param name="id">The id of the service.</param>
-    /// <returns>The name, or the id if the name is unknown.</returns>
+    /// <param name="id">The service ID.</param>
+    /// <returns>The name, or the ID if the name is unknown.</returns>
     public string Service(string id) =>
         services.TryGetValue(id, out Service? service) && ObjectNaming.GetName(service) is { Length: > 0 } name ? name : id;
 
-    /// <summary>Gets whether the slot of a task has a number. In global services, each node is a slot.</summary>
-    /// <returns>True if it has a number.</returns>
+    /// <summary>Determines whether a task has a slot number. Tasks of global services are identified by node instead.</summary>
+    /// <returns>True if the task has a slot number.</returns>
     public bool HasSlotNumber(ClusterTask task) => task.HasSlotNumber(services.GetValueOrDefault(task.ServiceId));
 
-    /// <summary>Gets the part of the name of a task that identifies its slot.</summary>
-    /// <returns>The number of the slot, or the name of the node.</returns>
+    /// <summary>Gets the slot portion of a task's name.</summary>
+    /// <returns>The slot number or node name.</returns>
     public string Slot(ClusterTask task) => HasSlotNumber(task) ? task.Slot.ToString(CultureInfo.InvariantCulture) : Node(task.NodeId);
 
     /// <summary>Gets the name of a node.</summary>
-    /// <param name="id">The id of the node.</param>
-    /// <returns>The name, or the id if the name is unknown.</returns>
+    /// <param name="id">The node ID.</param>
+    /// <returns>The name, or the ID if the name is unknown.</returns>
     public string Node(string id) => Name(nodes, id);
 
     /// <summary>Gets the name of a network.</summary>
-    /// <param name="id">The id of the network.</param>
-    /// <returns>The name, or the id if the name is unknown.</returns>
+    /// <param name="id">The network ID.</param>
+    /// <returns>The name, or the ID if the name is unknown.</returns>
     public string Network(string id) => Name(networks, id);
 
     [GeneratedRegex("[0-9]+")]

@@ -4,17 +4,17 @@ using System.Runtime.Versioning;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The pipe that is the standard output of a command such as <c>swarmctl events | head -n 1</c>.</summary>
+/// <summary>Detects a broken output pipe, as in <c>swarmctl events | head -n 1</c>.</summary>
 internal static partial class OutputPipe
 {
     private const int StandardOutput = 1;
 
-    // The results POLLERR and POLLHUP of the function poll.
+    // POLLERR | POLLHUP
     private const int Closed = 8 | 16;
 
     /// <summary>
-    /// Gets whether nobody reads the standard output any longer. .NET ignores the error of such a write, so a command that never ends by itself
-    /// must check this.
+    /// Checks whether the reader of standard output has gone away. .NET ignores broken-pipe errors on the console, so streaming commands
+    /// must poll for this.
     /// </summary>
     /// <returns>True if the other end of the pipe is closed. False for files and terminals, and on Windows.</returns>
     public static bool IsClosed()
@@ -24,7 +24,7 @@ internal static partial class OutputPipe
             return false;
         }
 
-        // The structure has the file as 32 bits, the requested events and the results.
+        // struct pollfd { int fd; short events; short revents; }
         short[] fields = new short[4];
         MemoryMarshal.Cast<short, int>(fields.AsSpan())[0] = StandardOutput;
         return Poll(ref fields[0], count: 1, timeout: 0) > 0 && (fields[3] & Closed) != 0;

@@ -3,12 +3,12 @@ using Swarm.Api;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Finds the names of the secrets, configs and volumes of processes. The specs of processes contain only their ids.</summary>
+/// <summary>Looks up the names of the secrets, configs and volumes that process specs reference only by ID.</summary>
 internal static class ReferenceNames
 {
-    /// <summary>Reads the names. Calls the cluster only if a spec has such a reference.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <returns>The names by id. Empty with --no-resolve. Objects that were removed are missing.</returns>
+    /// <summary>Fetches the names, calling the cluster only for object types that the specs reference.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <returns>The names keyed by ID, excluding removed objects. The result is empty with --no-resolve.</returns>
     public static async Task<IReadOnlyDictionary<string, string>> ReadAsync(Invocation run, IEnumerable<TaskSpec?> specs)
     {
         var names = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -3,18 +3,18 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The standard input and outputs as bytes, for programs in tasks.</summary>
-/// <param name="Input">The standard input. If it is a terminal, each read returns as soon as there are some bytes.</param>
-/// <param name="Output">The standard output.</param>
-/// <param name="Error">The error output.</param>
-/// <param name="HasTerminal">True if the standard input is a terminal.</param>
+/// <summary>The raw standard streams, used to relay I/O to and from processes in tasks.</summary>
+/// <param name="Input">Standard input. On a terminal, reads return as soon as any data is available.</param>
+/// <param name="Output">Standard output.</param>
+/// <param name="Error">Standard error.</param>
+/// <param name="HasTerminal">Whether standard input is a terminal.</param>
 internal sealed record StandardStreams(Stream Input, Stream Output, Stream Error, bool HasTerminal)
 {
-    /// <summary>Opens the streams of this process.</summary>
-    /// <returns>The streams. They stay open until the process ends.</returns>
+    /// <summary>Opens the current process's standard streams.</summary>
+    /// <returns>The streams, which stay open until the process exits.</returns>
     public static StandardStreams Open()
     {
-        // The stream of .NET waits for complete lines if the input is a terminal.
+        // Bypass .NET's console stream, which line-buffers terminal input.
         bool hasTerminal = !Console.IsInputRedirected;
         Stream input =
             hasTerminal && !OperatingSystem.IsWindows()

@@ -3,11 +3,11 @@ using Google.Protobuf.WellKnownTypes;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Creates messages with any fields, for output that is not an object of the API. JSON and templates can use them.</summary>
+/// <summary>Builds ad hoc Protobuf structs so that data with no API message type can be printed as JSON or with a template.</summary>
 internal static class Structs
 {
     /// <summary>Creates a message.</summary>
-    /// <param name="fields">The names and the values of the fields.</param>
+    /// <param name="fields">The field names and values.</param>
     /// <returns>The message.</returns>
     public static Struct Of(params (string Name, Value Value)[] fields)
     {
@@ -20,18 +20,18 @@ internal static class Structs
         return message;
     }
 
-    /// <summary>Creates a text value.</summary>
+    /// <summary>Creates a string value.</summary>
     public static Value Text(string text) => Value.ForString(text);
 
-    /// <summary>Creates a time value, in RFC 3339.</summary>
-    /// <param name="time">The time. Null if it is unknown.</param>
+    /// <summary>Creates an RFC 3339 timestamp value.</summary>
+    /// <param name="time">The time, or null if unknown.</param>
     public static Value Time(DateTimeOffset? time) =>
         time is { } known ? Value.ForString(Human.FormatTime(Timestamp.FromDateTimeOffset(known))) : Value.ForNull();
 
     /// <summary>Creates a list of messages.</summary>
     /// <typeparam name="T">The type of the objects.</typeparam>
-    /// <param name="items">The objects.</param>
-    /// <param name="convert">Converts an object.</param>
+    /// <param name="items">The objects to convert.</param>
+    /// <param name="convert">Converts an object to a struct.</param>
     public static Value List<T>(IEnumerable<T> items, Func<T, Struct> convert) =>
         Value.ForList([.. items.Select(i => Value.ForStruct(convert(i)))]);
 }

@@ -8,19 +8,19 @@ namespace Swarm.Samples.Swarmctl;
 /// <param name="gap">The number of spaces between columns.</param>
 internal sealed class TextTable(int gap, params string[] headings)
 {
-    /// <summary>The gap in tables of <c>ls</c>.</summary>
+    /// <summary>The column gap for <c>ls</c> tables.</summary>
     public const int ListGap = 2;
 
-    /// <summary>The gap in tables of <c>inspect</c>.</summary>
+    /// <summary>The column gap for <c>inspect</c> tables.</summary>
     public const int InspectGap = 4;
 
-    // The headings and the line below them.
+    // The heading row and its underline.
     private const int HeadingRows = 2;
 
     private readonly List<(string Heading, string[] Cells)> _hidden = [];
     private readonly List<string[]> _rows = [headings, Array.ConvertAll(headings, static h => new string('-', h.Length))];
 
-    /// <summary>Creates the table of an <c>ls</c> command, with one row for each object.</summary>
+    /// <summary>Creates an <c>ls</c> table with one row per object.</summary>
     public static TextTable Of<T>(IEnumerable<T> objects, params (string Heading, Func<T, string> Cell)[] columns)
     {
         var table = new TextTable(ListGap, Array.ConvertAll(columns, static c => c.Heading));
@@ -44,7 +44,7 @@ internal sealed class TextTable(int gap, params string[] headings)
         return this;
     }
 
-    /// <summary>Adds a column after all rows were added. If it is not shown, only templates can use it.</summary>
+    /// <summary>Adds a column once all rows have been added. A column that isn't shown is still available to templates.</summary>
     public TextTable AddColumn(string heading, IEnumerable<string> cells, bool isShown = true)
     {
         if (!isShown)
@@ -66,9 +66,9 @@ internal sealed class TextTable(int gap, params string[] headings)
         return this;
     }
 
-    /// <summary>Writes each row with a template.</summary>
-    /// <param name="template">The template. It can use the columns, and the fields of the objects.</param>
-    /// <param name="objects">The object of each row.</param>
+    /// <summary>Renders each row using a template.</summary>
+    /// <param name="template">The template, which can reference both columns and object fields.</param>
+    /// <param name="objects">The underlying objects, one per row.</param>
     /// <exception cref="Swarm.Core.SwarmException">The template uses a field that does not exist.</exception>
     public void WriteTo(TextWriter output, Template template, IReadOnlyList<IMessage> objects)
     {

@@ -3,17 +3,17 @@ using System.Text;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Formats enum values as in the API.</summary>
+/// <summary>Formats enum values using their API names.</summary>
 internal static class Wire
 {
     /// <summary>Gets the API name of a value.</summary>
     /// <typeparam name="T">The enum type.</typeparam>
-    /// <returns>Capital letters, with underscores between words: ROLLBACK_STARTED.</returns>
+    /// <returns>The name in upper snake case, such as ROLLBACK_STARTED.</returns>
     public static string Name<T>(T value)
         where T : struct, Enum => Name((Enum)value);
 
     /// <summary>Gets the API name of a value whose type is known only at run time.</summary>
-    /// <returns>Capital letters, with underscores between words: ROLLBACK_STARTED.</returns>
+    /// <returns>The name in upper snake case, such as ROLLBACK_STARTED.</returns>
     public static string Name(Enum value)
     {
         var name = new StringBuilder();

@@ -7,11 +7,11 @@ using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl service rebalance</c>. Without a flag, it only shows what it would do.</summary>
+/// <summary>The <c>swarmctl service rebalance</c> command, which performs a dry run by default.</summary>
 internal static class RebalanceCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Argument<string[]> ids = new("service ID")
@@ -58,8 +58,8 @@ internal static class RebalanceCommand
         });
     }
 
-    /// <summary>Formats the progress as one line.</summary>
-    /// <param name="status">The progress.</param>
+    /// <summary>Formats rebalancing progress on one line.</summary>
+    /// <param name="status">The rebalance status.</param>
     internal static string Line(RebalanceStatus status)
     {
         if (status.State == State.None)

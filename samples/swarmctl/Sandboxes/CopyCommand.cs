@@ -4,7 +4,9 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The <c>swarmctl cp</c> command. As with <c>docker cp</c>, a destination directory receives the source by name.</summary>
+/// <summary>
+/// The <c>swarmctl cp</c> command. As with <c>docker cp</c>, if the destination is a directory, the source is copied into it.
+/// </summary>
 internal static class CopyCommand
 {
     public static Command Build(Cli cli)
@@ -41,7 +43,7 @@ internal static class CopyCommand
         return (text[..colon], TaskTarget.CheckPath(text[(colon + 1)..]));
     }
 
-    // Null for a path such as "dir/.", which stands for the directory's contents.
+    // Returns null for a path such as "dir/.", which refers to the directory's contents.
     private static string? GetName(string path)
     {
         string name = Path.GetFileName(path.TrimEnd('/', Path.DirectorySeparatorChar));

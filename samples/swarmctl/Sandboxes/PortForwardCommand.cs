@@ -11,7 +11,10 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The <c>swarmctl port-forward</c> command. It outlives failed connections, and exits once it finds its target gone.</summary>
+/// <summary>
+/// The <c>swarmctl port-forward</c> command. It keeps listening after a connection fails, and exits when it detects that the target is
+/// gone.
+/// </summary>
 internal static class PortForwardCommand
 {
     private const int MaxConnections = 1024;
@@ -125,7 +128,7 @@ internal static class PortForwardCommand
             }
             catch (IOException e) when (e.InnerException is SwarmException)
             {
-                // The server may have responded before closing. The other direction delivers that first, and then any error.
+                // The server may have responded before closing. Let the receive side deliver that response and then report any error.
             }
         }
 

@@ -89,7 +89,7 @@ internal static class RunCommand
             await run.Cli.Error.WriteLineAsync("Error: " + ForeignText.Clean(result.ToString()));
         }
 
-        // The run is gone, so a script must not assume that it has all the files.
+        // The run has been removed, so the skipped files are lost. Fail so that scripts notice.
         if (result is { IsSuccess: true, SkippedFiles.Count: > 0 })
         {
             await run.Cli.Error.WriteLineAsync("Error: some files were not collected. If they are too large, raise --max-collected-bytes");

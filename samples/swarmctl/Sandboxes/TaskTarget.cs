@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The sandbox or task that a command line names. An exact sandbox ID takes precedence.</summary>
+/// <summary>A sandbox or task specified on the command line. An exact sandbox ID match takes precedence.</summary>
 internal sealed record TaskTarget(string TaskId, Sandbox? Sandbox)
 {
     public const string Help = "a sandbox ID, a task ID, a task name such as web.2, or a service";
@@ -20,7 +20,7 @@ internal sealed record TaskTarget(string TaskId, Sandbox? Sandbox)
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
         {
-            // A cluster without sandboxes still has tasks.
+            // The cluster doesn't support sandboxes, so look for a task instead.
         }
 
         try

@@ -5,7 +5,7 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl config …</c>. Only configs show their data.</summary>
+/// <summary>The <c>swarmctl config</c> commands. Unlike the secret commands, they can display the data.</summary>
 internal sealed class ConfigCommands(Cli cli)
     : DataCommands<Config, ConfigSpec, ListConfigsRequest.Types.Filters>(cli, "config", ResourceType.Config, "1000 KiB")
 {

@@ -9,7 +9,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands of <c>swarmctl secret</c> and <c>swarmctl config</c>.</summary>
+/// <summary>The base class for the <c>swarmctl secret</c> and <c>swarmctl config</c> commands.</summary>
 internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, ResourceType type, string maxSize)
     where T : class, IStoreObject
     where TSpec : IDeepCloneable<TSpec>
@@ -17,10 +17,10 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
 {
     private const string ArgumentSuffix = "ID or name";
 
-    /// <summary>The flags that only this kind has in the command <c>create</c>.</summary>
+    /// <summary>Gets additional <c>create</c> flags for this object kind.</summary>
     protected virtual Option[] CreateFlags => [];
 
-    /// <summary>The columns that only this kind has in the command <c>ls</c>.</summary>
+    /// <summary>Gets additional <c>ls</c> columns for this object kind.</summary>
     protected virtual (string Heading, Func<T, string> Cell)[] Columns => [];
 
     public Command Build() => Cli.CreateGroup(kind, $"{type} management", Create(), Inspect(), List(), Remove(), Update(), Versions());
@@ -29,10 +29,10 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
 
     protected abstract Task<TSpec> CreateSpecAsync(Invocation run, Annotations annotations, Driver? templating, DataFile file);
 
-    /// <summary>Gets the ids of the objects that a container uses.</summary>
+    /// <summary>Gets the IDs of the secrets or configs that a container references.</summary>
     protected abstract IEnumerable<string> GetIds(ContainerSpec container);
 
-    /// <summary>Completes and writes the text of <c>inspect</c>. The fields already contain the id, the name and the labels.</summary>
+    /// <summary>Adds kind-specific fields and writes the <c>inspect</c> output. The ID, name and labels have already been added.</summary>
     protected abstract void Print(TextWriter output, FieldList fields, T data);
 
     private Command Create()
@@ -88,7 +88,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
             IReadOnlyList<T> all = await Operations(run).ListAsync(cancellationToken: run.Cancellation);
             T[] found = Names.Sort(all.Where(o => filter.Matches(run, o)), static o => o.Name);
 
-            // docker's tool has the hidden columns.
+            // The hidden columns let templates written for the Docker CLI work.
             run.PrintList(
                 flags,
                 found,
@@ -110,7 +110,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         });
     }
 
-    // The name of the first version removes all versions. An id, or the name of a later version, removes only this version.
+    // Passing the first version's name removes all versions. Passing an ID or a later version's name removes just that one.
     private Command Remove()
     {
         Argument<string[]> named = ObjectArguments.Ids(kind, ArgumentSuffix);
@@ -134,7 +134,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
                     versions = [await Operations(run).ResolveAsync(name, run.Cancellation)];
                 }
 
-                // If a call fails, the latest version is left, and not an earlier one.
+                // Remove the oldest first, so that the latest version survives a partial failure.
                 foreach (T version in versions)
                 {
                     await Operations(run).RemoveAsync(version.Id, run.Cancellation);
@@ -192,7 +192,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         });
     }
 
-    // The manager checks each version, too. But then the unused versions would already be removed.
+    // Check up front. The manager also rejects a version that is in use, but other versions might be gone by then.
     private async Task RequireUnusedAsync(Invocation run, string name, IReadOnlyList<T> versions)
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);

@@ -4,12 +4,12 @@ using Google.Protobuf;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The file with the data of a secret or config: an argument as in docker, or the flag --file as in SwarmKit's tool.</summary>
+/// <summary>The data file for a secret or config, given either as an argument (as in Docker) or with --file (as in SwarmKit).</summary>
 internal sealed class DataFile(string description)
 {
     private const string StandardInput = "-";
 
-    // Larger than the limits of secrets and configs. The manager checks these limits and reports them in its error.
+    // Deliberately above the secret and config size limits, which the manager enforces and reports.
     private const int MaxBytes = 1024 * 1024;
 
     private readonly Argument<string?> _argument = new("file")
@@ -20,18 +20,18 @@ internal sealed class DataFile(string description)
 
     private readonly Option<string?> _flag = Flag.Text("--file", description + " (default: standard input)", "path").WithAlias("-f");
 
-    /// <summary>Gets the argument and the flag. The argument must follow the name of the object.</summary>
+    /// <summary>Gets the argument and flag. Add them after the object name argument.</summary>
     public IEnumerable<Symbol> Symbols => [_argument, _flag];
 
-    /// <summary>Gets whether the user named a file.</summary>
-    /// <param name="run">The run of the command.</param>
+    /// <summary>Gets whether the user specified a file.</summary>
+    /// <param name="run">The command invocation.</param>
     /// <returns>False if the data comes from standard input.</returns>
     public bool IsSet(Invocation run) => run.Result.GetValue(_argument) is not null || run.Get(_flag) is not null;
 
     /// <summary>Reads the data.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <returns>At most 1 MiB of data. The manager rejects data of this size.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The user named two files, or a directory.</exception>
+    /// <param name="run">The command invocation.</param>
+    /// <returns>The data, truncated to 1 MiB. The manager rejects anything that large.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">Both the argument and the flag were specified, or the path is a directory.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task<ByteString> ReadAsync(Invocation run)
     {

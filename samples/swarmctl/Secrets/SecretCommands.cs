@@ -6,7 +6,7 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl secret …</c>. Only secrets can have a driver.</summary>
+/// <summary>The <c>swarmctl secret</c> commands. Unlike configs, secrets can use a driver.</summary>
 internal sealed class SecretCommands(Cli cli)
     : DataCommands<Secret, SecretSpec, ListSecretsRequest.Types.Filters>(cli, "secret", ResourceType.Secret, "500 KiB")
 {

@@ -7,13 +7,13 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for the run and the schedule of a batch job.</summary>
+/// <summary>Builds the <c>inspect</c> output for a batch job's runs and schedule.</summary>
 internal static class BatchJobFields
 {
-    /// <summary>Adds the last runs and the schedule of a batch job. Adds nothing for other services.</summary>
-    /// <param name="fields">The list of fields.</param>
-    /// <param name="tasks">The tasks of the service, including ended tasks.</param>
-    /// <param name="planned">What the leader plans, and what became of the last planned times.</param>
+    /// <summary>Adds a batch job's recent runs and schedule. Does nothing for other services.</summary>
+    /// <param name="fields">The field list to add to.</param>
+    /// <param name="tasks">The service's tasks, including finished ones.</param>
+    /// <param name="planned">The schedule status: the next occurrence and the outcomes of recent ones.</param>
     public static void Add(
         FieldList fields,
         Service service,

@@ -6,13 +6,15 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for updates, rollbacks, restarts and health checks. Only existing settings are shown.</summary>
+/// <summary>
+/// Builds the <c>inspect</c> output for update, rollback, restart and health check settings, omitting sections that aren't configured.
+/// </summary>
 internal static class PolicyFields
 {
     /// <summary>Adds the settings for an update or a rollback.</summary>
-    /// <param name="fields">The list of fields.</param>
+    /// <param name="fields">The field list to add to.</param>
     /// <param name="name">The heading.</param>
-    /// <param name="config">The settings; null for none.</param>
+    /// <param name="config">The settings, or null to add nothing.</param>
     public static void Add(FieldList fields, string name, UpdateConfig? config)
     {
         if (config is null)
@@ -29,10 +31,10 @@ internal static class PolicyFields
         fields.Add(" Order", Wire.Name(config.Order));
     }
 
-    /// <summary>Adds the rules for restarts.</summary>
-    /// <param name="fields">The list of fields.</param>
-    /// <param name="policy">The rules; null for none.</param>
-    /// <param name="indent">The indentation of each name.</param>
+    /// <summary>Adds the restart policy.</summary>
+    /// <param name="fields">The field list to add to.</param>
+    /// <param name="policy">The restart policy, or null to add nothing.</param>
+    /// <param name="indent">The indentation for field names.</param>
     public static void Add(FieldList fields, RestartPolicy? policy, string indent)
     {
         if (policy is null)
@@ -47,10 +49,10 @@ internal static class PolicyFields
         fields.AddIfSet(indent + " Window", Format(policy.Window));
     }
 
-    /// <summary>Adds the settings for the health check of a container.</summary>
-    /// <param name="fields">The list of fields.</param>
-    /// <param name="health">The settings; null for the health check of the image.</param>
-    /// <param name="indent">The indentation of each name.</param>
+    /// <summary>Adds a container's health check settings.</summary>
+    /// <param name="fields">The field list to add to.</param>
+    /// <param name="health">The settings, or null if the image's health check is used.</param>
+    /// <param name="indent">The indentation for field names.</param>
     public static void Add(FieldList fields, HealthConfig? health, string indent)
     {
         if (health is null)

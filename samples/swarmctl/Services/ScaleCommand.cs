@@ -6,11 +6,11 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl service scale</c>.</summary>
+/// <summary>The <c>swarmctl service scale</c> command.</summary>
 internal static class ScaleCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Argument<string[]> scales = new("service ID=replicas")
@@ -21,7 +21,7 @@ internal static class ScaleCommand
         var wait = new WaitFlags();
         return cli.CreateCommand("scale", "Change the number of replicas of services", [scales, .. wait.Symbols], async run =>
         {
-            // First check everything, so that a mistake in the last argument does not change the first service.
+            // Validate every argument first, so that a typo doesn't leave only some services scaled.
             (string Name, ulong Replicas)[] desired = [.. run.Get(scales).Select(Read)];
             var services = new List<Service>();
             foreach ((string name, ulong replicas) in desired)
@@ -43,9 +43,9 @@ internal static class ScaleCommand
         });
     }
 
-    /// <summary>Prints a note if a change has ended the automatic scaling of a service.</summary>
+    /// <summary>Prints a note if a change turned off a service's autoscaling.</summary>
     /// <param name="before">The service before the change.</param>
-    /// <returns>Completes when the note is printed.</returns>
+    /// <returns>A task that completes when any note has been printed.</returns>
     public static async Task ReportEndAsync(Invocation run, Service before)
     {
         if (

@@ -8,7 +8,7 @@ using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl service …</c>.</summary>
+/// <summary>The <c>swarmctl service</c> commands.</summary>
 internal static class ServiceCommands
 {
     private static readonly Dictionary<string, string[]> _filterValues = new(StringComparer.Ordinal)
@@ -17,8 +17,8 @@ internal static class ServiceCommands
     };
 
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "service",
@@ -64,7 +64,7 @@ internal static class ServiceCommands
         var wait = new WaitFlags();
         Option<bool> rollback = new("--rollback") { Description = "Restore the spec from before the last update" };
 
-        // Create and update share their flags.
+        // The flags are shared with create, so their help mentions defaults that don't apply here.
         const string Description = "Update a service. Values that you do not set stay the same: the defaults are only for new services";
         Symbol[] symbols = [id, rollback, .. DockerNames.AddTo(flags.ForUpdate), .. wait.Symbols];
         return cli.CreateCommand("update", Description, symbols, async run =>
@@ -139,7 +139,7 @@ internal static class ServiceCommands
     private static Task WarnAboutLabelsAsync(Invocation run, ServiceSpec spec) =>
         GatewayLabels.FindWarning(spec) is { } warning ? run.Cli.Error.WriteLineAsync($"Warning: {warning}.") : Task.CompletedTask;
 
-    // A process refers to its secrets and configs only by their ids. It can use any version.
+    // A process references secrets and configs only by ID and could be using any version, so collect them all.
     private static async Task<HashSet<string>> FindRemovedAsync(Invocation run, ServiceFlags flags)
     {
         var ids = new HashSet<string>(StringComparer.Ordinal);
@@ -190,8 +190,8 @@ internal static class ServiceCommands
         }
     }
 
-    /// <summary>Creates the command that lists the services of a stack.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>stack services</c> command.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ListOfStack(Cli cli)
     {
         Argument<string> stack = new("stack") { Description = "Name of the stack" };
@@ -230,8 +230,8 @@ internal static class ServiceCommands
         });
     }
 
-    // The table has a column for the mode only if a service is not replicated, and a column for ports only if a service publishes one. They
-    // are the last columns, because scripts read the columns by their numbers.
+    // Show Mode only if some service isn't replicated, and Ports only if some service publishes a port. Optional columns come last because
+    // scripts read columns by position.
     private static TextTable Table(IReadOnlyList<Service> services, IEnumerable<ServiceStatus> statuses)
     {
         Dictionary<string, ServiceStatus> byId = statuses.ToDictionary(static s => s.ServiceId);
@@ -278,7 +278,7 @@ internal static class ServiceCommands
 
     private static string PortsOf(Service service) => string.Join(", ", (service.Endpoint?.Ports ?? []).Select(TaskFields.Port));
 
-    // The names of docker: replicated, global, replicated-job and global-job.
+    // Returns Docker's mode names: replicated, global, replicated-job and global-job.
     private static string ModeOf(Service service) =>
         Wire.Name(service.Spec?.ModeCase ?? ServiceSpec.ModeOneofCase.None).ToLowerInvariant().Replace('_', '-');
 

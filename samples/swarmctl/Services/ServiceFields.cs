@@ -9,15 +9,15 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for a service.</summary>
+/// <summary>Builds the <c>service inspect</c> output.</summary>
 internal static class ServiceFields
 {
-    /// <summary>Gets the fields of a service.</summary>
-    /// <param name="status">The numbers of its tasks.</param>
-    /// <param name="tasks">The tasks of the service, including ended tasks.</param>
-    /// <param name="names">The names of nodes.</param>
-    /// <param name="references">The names of the secrets, configs and volumes of processes, by id.</param>
-    /// <param name="planned">The planned times of a batch job with a schedule.</param>
+    /// <summary>Gets the fields to display for a service.</summary>
+    /// <param name="status">The service's task counts.</param>
+    /// <param name="tasks">The service's tasks, including finished ones.</param>
+    /// <param name="names">Resolves IDs to display names.</param>
+    /// <param name="references">The names of the secrets, configs and volumes that a process references, keyed by ID.</param>
+    /// <param name="planned">The schedule status, if the service is a scheduled batch job.</param>
     public static FieldList Of(
         Service service,
         ServiceStatus status,
@@ -66,7 +66,7 @@ internal static class ServiceFields
     private static string NetworkText(NetworkAttachmentConfig network, Names names) =>
         names.Network(network.Target) + (network.Aliases.Count > 0 ? $" (alias {string.Join(", ", network.Aliases)})" : "");
 
-    // One line for each task that was restarted several times in a row.
+    // Adds a line for each crash-looping task.
     private static void CrashLoops(FieldList fields, IEnumerable<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
         foreach (ClusterTask task in tasks.Where(t => t.IsCrashLoop(now)))
@@ -94,12 +94,9 @@ internal static class ServiceFields
         }
     }
 
-    /// <summary>
-    /// Formats the number of running and desired tasks, for example "3/5". For a batch job, the text has the numbers of completed and of
-    /// all tasks.
-    /// </summary>
-    /// <param name="status">The numbers of its tasks.</param>
-    /// <returns>The text.</returns>
+    /// <summary>Formats the running and desired task counts, such as "3/5". For a batch job, uses the completed and total counts.</summary>
+    /// <param name="status">The service's task counts.</param>
+    /// <returns>The formatted counts.</returns>
     public static string Replicas(Service service, ServiceStatus status) =>
         service.Spec?.ModeCase switch
         {

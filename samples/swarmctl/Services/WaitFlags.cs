@@ -7,8 +7,8 @@ using Swarm.Core;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The flags that wait for services. On a terminal, a command waits and redraws its progress, as <c>docker service</c> does. Elsewhere it
-/// waits only if the user requests it, as scripts for SwarmKit's tool expect. Then it prints a line for each change.
+/// Flags that control waiting for services to converge. In a terminal, commands wait and show live progress, like <c>docker service</c>.
+/// Otherwise, for compatibility with SwarmKit scripts, they wait only on request and print one line per change.
 /// </summary>
 internal sealed class WaitFlags
 {
@@ -35,23 +35,25 @@ internal sealed class WaitFlags
             }
         });
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags to add to a command.</summary>
     public IEnumerable<Symbol> Symbols => [_wait, _detach, _quiet, _timeout];
 
     /// <summary>Waits until services have converged, unless the command is detached.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="serviceIds">The ids of the services.</param>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="serviceIds">The IDs of the services to wait for.</param>
     /// <returns>A task that completes when all services have converged.</returns>
     /// <exception cref="SwarmException">A service did not converge in time, or its update failed.</exception>
     public Task WaitAsync(Invocation run, params IReadOnlyCollection<string> serviceIds) => WaitAsync(run, serviceIds, static _ => false);
 
-    /// <summary>Waits until services have converged, unless the command is detached. The timeout is for all services together.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="serviceIds">The ids of the services.</param>
-    /// <param name="isUnchanged">Gets whether the command has not changed a service. Then an earlier rollback is no error.</param>
+    /// <summary>Waits until services have converged, unless the command is detached. A single timeout covers all services.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="serviceIds">The IDs of the services to wait for.</param>
+    /// <param name="isUnchanged">
+    /// Returns whether the command left a service unchanged, in which case an earlier rollback is not an error.
+    /// </param>
     /// <returns>A task that completes when all services have converged.</returns>
     /// <exception cref="SwarmException">
-    /// A service did not converge in time, or its update failed. If there are several such services, the other errors were printed.
+    /// A service did not converge in time, or its update failed. If several fail, the last error is thrown and the rest are printed.
     /// </exception>
     public async Task WaitAsync(Invocation run, IReadOnlyCollection<string> serviceIds, Func<string, bool> isUnchanged)
     {
@@ -66,7 +68,7 @@ internal sealed class WaitFlags
         SwarmException?[] results;
         try
         {
-            // All waits start now, so they end after the same timeout.
+            // Wait concurrently so that all services share the same deadline.
             results = await ReportAsync(run, ids, progress => Task.WhenAll(
                     ids.Select(id =>
                         TryAsync(() =>
@@ -105,8 +107,8 @@ internal sealed class WaitFlags
         }
     }
 
-    /// <summary>Formats the progress as one line.</summary>
-    /// <param name="progress">The progress of the service.</param>
+    /// <summary>Formats a service's progress on one line.</summary>
+    /// <param name="progress">The progress to format.</param>
     internal static string Line(ServiceProgress progress)
     {
         string state = progress.Phase switch
@@ -137,7 +139,7 @@ internal sealed class WaitFlags
         return run.Get(_wait) || !detach;
     }
 
-    // One error does not end the work for the other services. So the user sees all problems at once.
+    // Capture the error so that the other services continue and the user sees every problem.
     private static async Task<SwarmException?> TryAsync(Func<Task> call)
     {
         try
@@ -151,7 +153,7 @@ internal sealed class WaitFlags
         }
     }
 
-    // The tasks run, but clients do not reach them, or their files would be lost.
+    // Even running tasks may have unreachable ports, or data in anonymous volumes that could be lost.
     private static async Task WarnAboutTasksAsync(Invocation run, string[] serviceIds)
     {
         foreach (string id in serviceIds)

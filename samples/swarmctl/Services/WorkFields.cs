@@ -6,14 +6,14 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for a task spec. The caller adds the heading.</summary>
+/// <summary>Builds the <c>inspect</c> output for a task spec. The caller adds the heading.</summary>
 internal static class WorkFields
 {
     /// <summary>Adds the fields of a task spec.</summary>
-    /// <param name="fields">The list of fields.</param>
-    /// <param name="spec">The spec; null for none.</param>
-    /// <param name="references">The names of the secrets, configs and volumes of processes, by id.</param>
-    /// <param name="indent">The indentation of each name.</param>
+    /// <param name="fields">The field list to add to.</param>
+    /// <param name="spec">The task spec, or null to add nothing.</param>
+    /// <param name="references">The names of the secrets, configs and volumes that a process references, keyed by ID.</param>
+    /// <param name="indent">The indentation for field names.</param>
     public static void Add(FieldList fields, TaskSpec? spec, IReadOnlyDictionary<string, string> references, string indent)
     {
         if (spec?.Container is { } container)
@@ -62,7 +62,7 @@ internal static class WorkFields
         }
     }
 
-    /// <summary>Gets the name of a log driver. A driver without a name only has options.</summary>
+    /// <summary>Gets a log driver's display name. An unnamed driver only sets options for the engine's default driver.</summary>
     public static string GetName(Driver logDriver) => logDriver.Name.Length > 0 ? logDriver.Name : "default of the Docker Engine";
 
     private static void Container(FieldList fields, ContainerSpec container, string indent)
@@ -114,7 +114,7 @@ internal static class WorkFields
         fields.AddLabels(indent + "Container Labels", indent + " ", container.Labels);
     }
 
-    // The owner and the mode are shown only if they differ from their defaults. The text can be used as the value of --secret.
+    // Formats the reference in --secret syntax, showing the owner and mode only if they differ from the defaults.
     private static string File(string name, FileTarget? file)
     {
         bool isDefault = file is null or { Uid: "0", Gid: "0", Mode: SwarmDefaults.SecretFileMode };

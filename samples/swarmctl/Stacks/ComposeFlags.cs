@@ -24,13 +24,13 @@ internal sealed class ComposeFlags
         "path"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags to add to a command.</summary>
     public IEnumerable<Symbol> Symbols => [_files, _profiles, _variables];
 
-    /// <summary>Gets the paths of the files.</summary>
-    /// <param name="run">The run of the command.</param>
+    /// <summary>Gets the Compose file paths.</summary>
+    /// <param name="run">The command invocation.</param>
     /// <returns>At least one path.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The user set no file.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">No file was specified.</exception>
     public string[] GetFiles(Invocation run)
     {
         string[] files = run.Get(_files) ?? [];
@@ -39,7 +39,7 @@ internal sealed class ComposeFlags
     }
 
     /// <summary>Gets the options for reading the files.</summary>
-    /// <param name="run">The run of the command.</param>
+    /// <param name="run">The command invocation.</param>
     public ComposeOptions GetOptions(Invocation run) =>
         new()
         {

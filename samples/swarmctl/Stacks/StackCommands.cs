@@ -7,12 +7,14 @@ using Swarm.Compose;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl stack …</c>. They have the flags of <c>docker stack</c>, and find the stacks of this program.</summary>
+/// <summary>
+/// The <c>swarmctl stack</c> commands. They take the same flags as <c>docker stack</c> and recognize stacks that it deployed.
+/// </summary>
 internal static class StackCommands
 {
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI context.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "stack",

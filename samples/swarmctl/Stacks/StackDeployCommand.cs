@@ -6,11 +6,11 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl stack deploy</c>.</summary>
+/// <summary>The <c>swarmctl stack deploy</c> command.</summary>
 internal static class StackDeployCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
         Argument<string> name = new("stack") { Description = "Name of the stack. The names of its services start with it" };
@@ -100,7 +100,7 @@ internal static class StackDeployCommand
                 continue;
             }
 
-            // The spec in the file lacks the ids that the stored one has, so only the plan knows whether it has changed.
+            // The file's spec lacks the stored spec's resolved IDs, so rely on the plan to tell whether it changed.
             ServiceSpec spec = change.Action == StackAction.Keep ? stored! : stack.Services.First(s => s.Annotations.Name == change.Name);
             await run.WarnAsync(await run.Client.Services.FindDataRisksAsync(spec, stored, removed, stack.Services, run.Cancellation));
         }
@@ -110,14 +110,14 @@ internal static class StackDeployCommand
     {
         foreach (StackChange change in plan.Where(static change => change.Action != StackAction.Keep))
         {
-            // Only the managers know the stored data.
+            // Secret data can't be read back, so only the managers can tell whether it changed.
             bool isUnknown = change is { Kind: ObjectKind.Secret, Action: StackAction.Update };
             string action = $"{change.Action} {change.Kind}".ToLowerInvariant();
             output.WriteLine($"Would {action} {change.Name}{(isUnknown ? " and its services, if its data has changed" : "")}");
         }
     }
 
-    // A file that repeats its range does not replace the number of a person.
+    // Redeploying an unchanged autoscaling range doesn't override a manually set replica count.
     private static IEnumerable<string> FindEndedScaling(Stack stack, StackDeployment deployment) =>
         from spec in stack.Services
         let name = spec.Annotations.Name
@@ -133,7 +133,7 @@ internal static class StackDeployCommand
         }
     }
 
-    // Objects that do not change are not printed.
+    // Prints each change, skipping unchanged objects.
     private sealed class ChangeWriter(TextWriter output) : IProgress<StackChange>
     {
         private bool _hasReported;
@@ -144,7 +144,7 @@ internal static class StackDeployCommand
         {
             if (value.Action != StackAction.Keep)
             {
-                // The update of a service is reported before the managers accept it.
+                // Service updates are reported before the managers accept them, so one doesn't count until the next report.
                 HasChanged |= _hasReported || value is not { Kind: ObjectKind.Service, Action: StackAction.Update };
                 _hasReported = true;
                 output.WriteLine(value);

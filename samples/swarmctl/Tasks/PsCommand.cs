@@ -8,7 +8,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl service ps</c>, <c>swarmctl stack ps</c> and <c>swarmctl node ps</c>.</summary>
+/// <summary>The <c>swarmctl service ps</c>, <c>swarmctl stack ps</c> and <c>swarmctl node ps</c> commands.</summary>
 internal static class PsCommand
 {
     private static readonly Dictionary<string, Func<ClusterTask, Names, string, bool>> _filters = new(StringComparer.Ordinal)
@@ -24,8 +24,8 @@ internal static class PsCommand
         ["desired-state"] = FilterFlag.ValuesOf<TaskState>(),
     };
 
-    /// <summary>Creates the command for services.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>service ps</c> command.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ForServices(Cli cli)
     {
         Argument<string[]> ids = new("service ID") { Description = "IDs or names of services", Arity = ArgumentArity.OneOrMore };
@@ -34,8 +34,8 @@ internal static class PsCommand
         );
     }
 
-    /// <summary>Creates the command for stacks.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>stack ps</c> command.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ForStacks(Cli cli)
     {
         Argument<string[]> names = new("stack") { Description = "Names of stacks", Arity = ArgumentArity.OneOrMore };
@@ -50,8 +50,8 @@ internal static class PsCommand
         });
     }
 
-    /// <summary>Creates the command for nodes.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the <c>node ps</c> command.</summary>
+    /// <param name="cli">The CLI context.</param>
     public static Command ForNodes(Cli cli)
     {
         Argument<string[]> ids = new("node ID")
@@ -75,7 +75,7 @@ internal static class PsCommand
         var filter = new FilterFlag("name=web.1, node=node-1, desired-state=running or id=ID", _filters.Keys, _filterValues);
         Option<bool> current = new("--current") { Description = "Hide tasks that were replaced or stopped" };
 
-        // Scripts for docker use this flag. The table never shortens its texts.
+        // Accepted for Docker compatibility. The table is never truncated.
         Option<bool> complete = new("--no-trunc") { Hidden = true };
         return cli.CreateCommand("ps", description, [ids, filter.Option, current, complete, .. flags.Symbols], async run =>
         {

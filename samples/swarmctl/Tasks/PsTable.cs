@@ -6,10 +6,10 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The table of <c>service ps</c> and <c>node ps</c>, with the columns of <c>docker service ps</c>.</summary>
+/// <summary>Builds the task table for <c>service ps</c> and <c>node ps</c>, using the same columns as <c>docker service ps</c>.</summary>
 internal static class PsTable
 {
-    /// <summary>Sorts tasks as in the table: by service and slot. The current task of a slot is first, then the newest.</summary>
+    /// <summary>Sorts tasks by service and slot. Within a slot, the current task comes first, followed by the rest, newest first.</summary>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The sorted tasks.</returns>
     public static IReadOnlyList<ClusterTask> Sort(IEnumerable<ClusterTask> tasks, Names names) =>
@@ -25,9 +25,9 @@ internal static class PsTable
         ];
 
     /// <summary>Creates the table.</summary>
-    /// <param name="tasks">The result of <see cref="Sort"/>, or a part of it.</param>
+    /// <param name="tasks">The result of <see cref="Sort"/>, or a subset of it.</param>
     /// <param name="names">The names of services and nodes.</param>
-    /// <returns>The table. Older tasks of a slot are below its newest task, and marked.</returns>
+    /// <returns>The table, with each slot's older tasks indented under its newest task.</returns>
     public static TextTable Create(IReadOnlyList<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
         var table = new TextTable(TextTable.ListGap, "ID", "Name", "Image", "Node", "Desired State", "Current State", "Error", "Ports");
@@ -51,9 +51,9 @@ internal static class PsTable
         return table;
     }
 
-    /// <summary>Gets the name of the slot of a task: SERVICE.SLOT. A task of a global service has SERVICE.NODE.</summary>
+    /// <summary>Gets a task's slot name: SERVICE.SLOT, or SERVICE.NODE for a global service.</summary>
     /// <param name="names">The names of services and nodes.</param>
-    /// <returns>The name. The id of the task if it has no service.</returns>
+    /// <returns>The slot name, or the task ID if the task has no service.</returns>
     public static string NameOf(ClusterTask task, Names names) =>
         task.ServiceId.Length == 0 ? task.Id : $"{names.Service(task.ServiceId)}.{names.Slot(task)}";
 }

@@ -7,16 +7,16 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>service why</c> and <c>task why</c>.</summary>
-/// <param name="all">True to print every slot and every node. Otherwise equal slots are printed once, and long lists are cut.</param>
+/// <summary>Writes the output of <c>service why</c> and <c>task why</c>.</summary>
+/// <param name="all">True to print every slot and node; false to collapse identical slots and truncate long lists.</param>
 internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool all)
 {
     private const int MaxNodes = 10;
     private const int MaxNames = 5;
     private const int MaxDecisions = 5;
 
-    /// <summary>Converts the story of a service for JSON and templates.</summary>
-    /// <returns>The message.</returns>
+    /// <summary>Converts a service's status explanation for JSON and template output.</summary>
+    /// <returns>The explanation as a protobuf struct.</returns>
     public static Struct ToStruct(ServiceStory story) =>
         Structs.Of(
             ("service", Structs.Text(story.Progress.Name)),
@@ -36,8 +36,8 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             ("scalingDecisions", Structs.List(story.Scaling.Decisions, ToStruct))
         );
 
-    /// <summary>Converts the story of a slot for JSON and templates.</summary>
-    /// <returns>The message.</returns>
+    /// <summary>Converts a slot's status explanation for JSON and template output.</summary>
+    /// <returns>The explanation as a protobuf struct.</returns>
     public static Struct ToStruct(SlotStory story) =>
         Structs.Of(
             ("name", Structs.Text(story.Name)),
@@ -50,7 +50,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             ("earlierTasks", Structs.List(story.Attempts, ToStruct))
         );
 
-    /// <summary>Prints the story of a service.</summary>
+    /// <summary>Prints an explanation of a service's status.</summary>
     public void Write(ServiceStory story)
     {
         WriteLine($"{story.Progress.Name}: {story.Summary}.");
@@ -94,8 +94,8 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         }
     }
 
-    /// <summary>Prints the problem and the last decisions of automatic scaling. Prints nothing if there are none.</summary>
-    /// <param name="scaling">What scaling has done.</param>
+    /// <summary>Prints the current autoscaling problem and recent scaling decisions, if any.</summary>
+    /// <param name="scaling">The service's autoscaling status.</param>
     public void WriteScaling(ScalingStatus scaling)
     {
         if (scaling.Problem.Length > 0)
@@ -115,7 +115,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         }
     }
 
-    /// <summary>Prints the story of a slot.</summary>
+    /// <summary>Prints an explanation of a slot's status.</summary>
     public void Write(SlotStory story)
     {
         string since = story.Since is { } start ? $" (for {Human.FormatDuration(now - start).ToLowerInvariant()})" : "";
@@ -171,7 +171,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         return $"{string.Join(", ", names.Take(shown))} and {last}";
     }
 
-    // Slots with the same key have the same story. Running tasks without earlier tasks differ only in their nodes.
+    // Slots with the same key are printed as one entry. Healthy slots with no earlier tasks differ only by node, so they share a key.
     private string KeyOf(SlotStory story)
     {
         string[] texts = [story.Summary, .. story.Obstacles.Select(static o => o.Text), .. story.Attempts.Select(static a => a.Text)];
@@ -229,6 +229,6 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         }
     }
 
-    // Errors of tasks come from other machines.
+    // Sanitize the text, because task errors come from other machines.
     private void WriteLine(string text) => output.WriteLine(ForeignText.Clean(text));
 }

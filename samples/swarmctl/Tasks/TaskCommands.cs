@@ -4,12 +4,12 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl task …</c>.</summary>
+/// <summary>The <c>swarmctl task</c> commands.</summary>
 internal static class TaskCommands
 {
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI environment.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "task",
@@ -22,7 +22,7 @@ internal static class TaskCommands
             WhyCommand.ForTasks(cli)
         );
 
-    /// <summary>Creates the argument for the id of a task.</summary>
+    /// <summary>Creates the task ID argument.</summary>
     public static Argument<string> Id() => new("task ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
 
     private static Command Inspect(Cli cli)

@@ -6,12 +6,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for a task.</summary>
+/// <summary>Builds the output of <c>task inspect</c>.</summary>
 internal static class TaskFields
 {
     /// <summary>Gets the fields of a task.</summary>
     /// <param name="names">The names of services and nodes.</param>
-    /// <param name="references">The names of the secrets, configs and volumes of a process, by id.</param>
+    /// <param name="references">The names of the secrets, configs and volumes that a process references, keyed by ID.</param>
     public static FieldList Of(ClusterTask task, Names names, IReadOnlyDictionary<string, string> references, DateTimeOffset now)
     {
         var fields = new FieldList();
@@ -27,8 +27,8 @@ internal static class TaskFields
         return fields;
     }
 
-    /// <summary>Formats a port as "8080/tcp". If the port of the task is different, the text also contains this port.</summary>
-    /// <returns>The text.</returns>
+    /// <summary>Formats a port as "8080/tcp", appending the target port if it differs.</summary>
+    /// <returns>The formatted port.</returns>
     public static string Port(PortConfig port)
     {
         string protocol = port.Protocol.ToString().ToLowerInvariant();
@@ -39,7 +39,7 @@ internal static class TaskFields
             : string.Create(CultureInfo.InvariantCulture, $"{text} -> {port.TargetPort}");
     }
 
-    // The ports that the node reports replace configured ports with the number 0, because the node selects a free port for these.
+    // The node picks a free port when the configured port is 0, so show the reported port instead.
     private static IEnumerable<PortConfig> Ports(ClusterTask task)
     {
         PortConfig[] reported = [.. task.Status?.PortStatus?.Ports ?? Enumerable.Empty<PortConfig>()];

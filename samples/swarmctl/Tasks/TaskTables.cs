@@ -7,20 +7,20 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The two tables of tasks. They have a column for errors only if at least one task has an error.</summary>
+/// <summary>Builds the task tables for <c>ls</c> and <c>inspect</c>. The Error column appears only if a task has an error.</summary>
 internal static class TaskTables
 {
     private static readonly string[] _listHeadings = ["ID", "Service", "Desired State", "Last State", "Node"];
 
     private static readonly string[] _inspectHeadings = ["Task ID", "Service", "Slot", "Image", "Desired State", "Last State", "Node"];
 
-    /// <summary>Gets whether a table without --all contains a task.</summary>
-    /// <returns>True if the task runs or should run, or if it is the completed task of a batch job.</returns>
+    /// <summary>Determines whether a task is listed without --all.</summary>
+    /// <returns>True if the task is or should be running, or is a completed batch job task.</returns>
     public static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete;
 
-    /// <summary>Creates the table of <c>ls</c>.</summary>
+    /// <summary>Creates the table for <c>ls</c>.</summary>
     /// <param name="tasks">The tasks, in order.</param>
-    /// <param name="all">All existing tasks. A task that does not run yet shows the error of its predecessor.</param>
+    /// <param name="all">All tasks, used to show the predecessor's error for a task that is not running yet.</param>
     /// <param name="names">The names of services and nodes.</param>
     public static TextTable List(
         IReadOnlyCollection<ClusterTask> tasks,
@@ -33,7 +33,7 @@ internal static class TaskTables
             [t.Id, SlotName(t, names), State(t.DesiredState), LastState(t, now), names.Node(t.NodeId)]
         );
 
-        // 'service ps' has these columns, as in docker.
+        // Also make the Docker-style columns of 'service ps' available.
         table.AddHidden("Name", tasks.Select(t => t.ServiceId.Length == 0 ? SlotName(t, names) : PsTable.NameOf(t, names)));
         table.AddHidden("Image", tasks.Select(static t => t.Spec.GetWorkName()));
         table.AddHidden("Current State", tasks.Select(t => LastState(t, now)));
@@ -42,7 +42,7 @@ internal static class TaskTables
 
     /// <summary>Creates the table that <c>inspect</c> prints below a service or node.</summary>
     /// <param name="tasks">The tasks, in any order.</param>
-    /// <param name="all">All existing tasks. A task that does not run yet shows the error of its predecessor.</param>
+    /// <param name="all">All tasks, used to show the predecessor's error for a task that is not running yet.</param>
     /// <param name="names">The names of services and nodes.</param>
     public static TextTable Inspect(IEnumerable<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
     {
@@ -59,12 +59,12 @@ internal static class TaskTables
         );
     }
 
-    /// <summary>Formats a state as in the API.</summary>
-    /// <returns>The name in capital letters.</returns>
+    /// <summary>Formats a state using its API name.</summary>
+    /// <returns>The uppercase name.</returns>
     public static string State(TaskState state) => state.ToString().ToUpperInvariant();
 
-    /// <summary>Formats the last reported state of a task and its age.</summary>
-    /// <returns>The text, for example <c>RUNNING 3 seconds ago</c>.</returns>
+    /// <summary>Formats a task's last reported state and how long ago it was reported.</summary>
+    /// <returns>A string such as <c>RUNNING 3 seconds ago</c>.</returns>
     public static string LastState(ClusterTask task, DateTimeOffset now)
     {
         string ago = Human.Ago(task.Status?.Timestamp, now);
@@ -92,8 +92,7 @@ internal static class TaskTables
         return table;
     }
 
-    // If tasks of a slot fail again and again, the current task is always new and has no error. So the table shows the error of its
-    // predecessor.
+    // In a crash loop, the current task is always new and has no error yet, so show its predecessor's error.
     private static string Reason(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string own = TaskReasons.Of(task);
@@ -106,7 +105,7 @@ internal static class TaskTables
         return previous.Length == 0 ? "" : "previous task: " + previous;
     }
 
-    // The container of a user has no service. Its task only holds its addresses.
+    // A user-started container has no service. Its task exists only to reserve network addresses.
     private static string Owner(ClusterTask task, Names names) =>
         task switch
         {
@@ -118,8 +117,7 @@ internal static class TaskTables
     private static string SlotName(ClusterTask task, Names names) =>
         task.ServiceId.Length > 0 ? $"{names.Service(task.ServiceId)}.{task.Slot}" : Owner(task, names);
 
-    // Identifies the slot of a task. A task and its replacement have the same slot, or the same node in a global service. The task of a
-    // container is never replaced.
+    // A task and its replacement share a slot number or, in a global service, a node. A task without a service is never replaced.
     private static (string, ulong, string) SlotOf(ClusterTask task, Names names)
     {
         if (task.ServiceId.Length == 0)

@@ -4,11 +4,11 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl service why</c> and <c>swarmctl task why</c>.</summary>
+/// <summary>The <c>swarmctl service why</c> and <c>swarmctl task why</c> commands.</summary>
 internal static class WhyCommand
 {
     /// <summary>Creates the command for services.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI environment.</param>
     public static Command ForServices(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
@@ -26,7 +26,7 @@ internal static class WhyCommand
     }
 
     /// <summary>Creates the command for tasks.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI environment.</param>
     public static Command ForTasks(Cli cli)
     {
         Argument<string> id = TaskCommands.Id();

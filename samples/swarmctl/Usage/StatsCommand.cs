@@ -6,14 +6,14 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl stats</c>. It works like <c>docker stats</c>, for the tasks of all nodes.</summary>
+/// <summary>The <c>swarmctl stats</c> command, a cluster-wide equivalent of <c>docker stats</c>.</summary>
 internal static class StatsCommand
 {
-    // Moves to the first line and deletes everything below it.
+    // Moves the cursor to the top left and clears the screen.
     private const string Clear = "\u001b[H\u001b[J";
 
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI environment.</param>
     public static Command Build(Cli cli)
     {
         Argument<string[]> ids = new("service ID")

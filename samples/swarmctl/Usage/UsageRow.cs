@@ -7,21 +7,21 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The use of CPUs and memory by a task, a service or a node.</summary>
-/// <param name="Id">The id of the object.</param>
-/// <param name="Name">The name of the object.</param>
-/// <param name="Node">The name of the node of a task. Empty for a service or a node.</param>
+/// <summary>The CPU and memory usage of a task, service or node.</summary>
+/// <param name="Id">The task, service or node ID.</param>
+/// <param name="Name">The task, service or node name.</param>
+/// <param name="Node">The name of the task's node, or empty for service and node rows.</param>
 /// <param name="Tasks">The number of tasks.</param>
-/// <param name="NanoCpus">The number of CPUs in use, in billionths of a CPU.</param>
-/// <param name="MemoryBytes">The used memory.</param>
+/// <param name="NanoCpus">The CPU usage, in billionths of a CPU.</param>
+/// <param name="MemoryBytes">The memory usage, in bytes.</param>
 internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, long NanoCpus, long MemoryBytes)
 {
     private const double NanosPerCpu = 1e9;
 
     /// <summary>Creates one row for each task, service or node.</summary>
-    /// <param name="by">One of <c>task</c>, <c>service</c> and <c>node</c>.</param>
-    /// <param name="usages">The use of each task.</param>
-    /// <param name="tasks">The tasks, for their names.</param>
+    /// <param name="by">The grouping: <c>task</c>, <c>service</c> or <c>node</c>.</param>
+    /// <param name="usages">The resource usage of each task.</param>
+    /// <param name="tasks">The tasks, used to look up names.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The rows, ordered by name.</returns>
     public static List<UsageRow> Create(string by, IEnumerable<TaskUsage> usages, IEnumerable<ClusterTask> tasks, Names names)
@@ -50,7 +50,7 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
     }
 
     /// <summary>Creates the table.</summary>
-    /// <param name="by">One of <c>task</c>, <c>service</c> and <c>node</c>.</param>
+    /// <param name="by">The grouping: <c>task</c>, <c>service</c> or <c>node</c>.</param>
     public static TextTable ToTable(string by, IReadOnlyList<UsageRow> rows) =>
         TextTable.Of(
             rows,
@@ -61,8 +61,8 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
             ("Memory", static r => Human.Bytes(r.MemoryBytes))
         );
 
-    /// <summary>Creates the object for JSON and templates.</summary>
-    /// <returns>The object.</returns>
+    /// <summary>Converts the row for JSON and template output.</summary>
+    /// <returns>The row as a protobuf struct.</returns>
     public Struct ToMessage() =>
         Structs.Of(
             ("id", Structs.Text(Id)),

@@ -6,11 +6,11 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl service history</c> and <c>swarmctl service diff</c>.</summary>
+/// <summary>The <c>swarmctl service history</c> and <c>swarmctl service diff</c> commands.</summary>
 internal static class HistoryCommands
 {
-    /// <summary>Creates the command that lists the specs that a service had.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the command that lists a service's revisions.</summary>
+    /// <param name="cli">The CLI environment.</param>
     public static Command History(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
@@ -30,7 +30,7 @@ internal static class HistoryCommands
                     ServiceRevision? before = null;
                     foreach (ServiceRevision revision in history.Revisions)
                     {
-                        // After a rollback, the author has changed an earlier revision.
+                        // A change made after a rollback is based on the restored revision, not the preceding one.
                         before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
                         string mark = revision.Number == history.Current ? " *" : "";
                         string by =
@@ -56,8 +56,8 @@ internal static class HistoryCommands
         });
     }
 
-    /// <summary>Creates the command that compares two specs of a service.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <summary>Creates the command that compares two revisions of a service.</summary>
+    /// <param name="cli">The CLI environment.</param>
     public static Command Difference(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
@@ -103,7 +103,7 @@ internal static class HistoryCommands
                 SpecDifference.Between(before.Spec, revision.Spec, names).Select(c => Format(c.Name, WithRanges(c, before, revision)))
             );
 
-    // A revision with a range contains the minimum, and not the number that scaling chose.
+    // An autoscaled revision stores the minimum replica count rather than the actual count, so show the range.
     private static SpecChange WithRanges(SpecChange change, ServiceRevision before, ServiceRevision after) =>
         change.Path == "replicated.replicas"
             ? change with

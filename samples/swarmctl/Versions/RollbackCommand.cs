@@ -5,11 +5,11 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl service rollback</c>.</summary>
+/// <summary>The <c>swarmctl service rollback</c> command.</summary>
 internal static class RollbackCommand
 {
     /// <summary>Creates the command.</summary>
-    /// <param name="cli">The environment of the run.</param>
+    /// <param name="cli">The CLI environment.</param>
     public static Command Build(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
@@ -25,7 +25,9 @@ internal static class RollbackCommand
         });
     }
 
-    /// <summary>Warns about the data of a service, and restores a revision. Null selects the previous spec.</summary>
+    /// <summary>
+    /// Prints any warnings about the service's data, then restores the given revision, or the previous spec if it is null.
+    /// </summary>
     public static async Task RollBackAsync(Invocation run, Service service, ulong? revision)
     {
         ServiceSpec? restored = service.PreviousSpec;

@@ -8,7 +8,7 @@ using DataLocation = Swarm.Api.Ext.DataLocation;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The command <c>swarmctl service forget-data</c>.</summary>
+/// <summary>The <c>swarmctl service forget-data</c> command.</summary>
 internal static class ForgetDataCommand
 {
     /// <summary>Creates the command.</summary>
@@ -75,7 +75,7 @@ internal static class ForgetDataCommand
     private static string Describe(LocalVolume copy) =>
         $"{copy.Name} on {copy.Node}" + (copy.Slots.Count > 0 ? $" (last used by {string.Join(" and ", copy.Slots)})" : "");
 
-    // The list of volumes has no original that was deleted, so the names come from the tasks.
+    // Take the volume names from the tasks, because the original volume is no longer listed if it was deleted.
     private static async Task<LocalVolume[]> FindCopiesAsync(Invocation run, Service service, ulong? slot, IEnumerable<LocalVolume> volumes)
     {
         IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
@@ -91,7 +91,7 @@ internal static class ForgetDataCommand
         return [.. volumes.Where(v => names.Contains(v.Name) && !v.IsNodeLost && !v.Slots.Any(s => IsCurrentSlot(service, s)))];
     }
 
-    // The volume of a slot above the number of replicas is free, so the task could get it.
+    // A slot beyond the replica count no longer holds its volume, so the waiting task could take it.
     private static bool IsCurrentSlot(Service service, string slot)
     {
         int dot = slot.LastIndexOf('.');

@@ -8,12 +8,12 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The commands <c>swarmctl volume …</c>.</summary>
+/// <summary>The <c>swarmctl volume</c> commands.</summary>
 internal static class VolumeCommands
 {
     /// <summary>Creates the commands.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <returns>The group of commands.</returns>
+    /// <param name="cli">The CLI environment.</param>
+    /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
         Cli.CreateGroup("volume", "Volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
 
@@ -49,7 +49,7 @@ internal static class VolumeCommands
         const string Description = "List cluster volumes, and the local volumes of all nodes";
         return cli.CreateCommand("ls", Description, [filter.Option, cluster, .. flags.Symbols], async run =>
         {
-            // Local volumes have no id.
+            // --quiet prints only IDs, which local volumes don't have.
             bool listsLocal = !run.Get(cluster) && !run.Get(flags.Quiet);
             ILookup<string, LocalVolume> local = (listsLocal ? await run.Client.Volumes.ListLocalAsync(run.Cancellation) : []).ToLookup(
                 static v => v.Name
@@ -133,7 +133,7 @@ internal static class VolumeCommands
         const string Description = "Remove all cluster volumes that no service uses, with their data";
         return cli.CreateCommand("prune", Description, [named, .. flags.Symbols], async run =>
         {
-            // Without this flag, docker keeps volumes with a name, because they can contain important data.
+            // Like Docker, keep named volumes unless --all is set, because they may hold important data.
             if (!run.Get(named))
             {
                 await run.Cli.Error.WriteLineAsync(
@@ -155,7 +155,7 @@ internal static class VolumeCommands
         });
     }
 
-    // The managers only know the volumes of running tasks. A service with 0 replicas needs its volumes, too, and so does a rollback.
+    // Managers track only the volumes of running tasks, but a service scaled to zero still needs its volumes, as does a rollback.
     private static bool IsUsed(Volume volume, IEnumerable<Service> services) =>
         volume.PublishStatus.Count > 0
         || services.Any(s => volume.IsRequestedBy(s.Spec?.Task) || volume.IsRequestedBy(s.PreviousSpec?.Task));

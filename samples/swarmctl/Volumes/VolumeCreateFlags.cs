@@ -8,7 +8,7 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The argument and the flags of <c>volume create</c>, with the names of Docker.</summary>
+/// <summary>The argument and flags for <c>volume create</c>, named to match Docker.</summary>
 internal sealed class VolumeCreateFlags
 {
     private readonly Argument<string> _name = new("name") { Description = "Name of the new volume" };
@@ -67,7 +67,7 @@ internal sealed class VolumeCreateFlags
 
     private readonly Option<string[]> _labels = Flag.Pairs("--label", "Labels of the volume");
 
-    /// <summary>Creates the flag --availability, which 'volume update' has, too.</summary>
+    /// <summary>Creates the --availability flag, which is shared with <c>volume update</c>.</summary>
     public static Option<string?> CreateAvailability() =>
         Flag.OneOf("--availability", "active, pause (no new tasks) or drain (also stop the current tasks)", "active", "pause", "drain");
 
@@ -91,7 +91,7 @@ internal sealed class VolumeCreateFlags
         ];
 
     /// <summary>Converts the flags to a spec.</summary>
-    /// <param name="run">The run of the command. It replaces the names of secrets by their ids.</param>
+    /// <param name="run">The current invocation, used to resolve secret names to IDs.</param>
     /// <exception cref="SwarmException">The driver is missing, or a secret does not exist.</exception>
     public async Task<VolumeSpec> ToSpecAsync(Invocation run)
     {

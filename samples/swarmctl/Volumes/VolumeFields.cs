@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The output of <c>inspect</c> for a cluster volume.</summary>
+/// <summary>Builds the <c>inspect</c> output for a cluster volume.</summary>
 internal static class VolumeFields
 {
     /// <summary>Gets the fields of a volume.</summary>
@@ -42,8 +42,8 @@ internal static class VolumeFields
         return fields;
     }
 
-    /// <summary>Gets the status of a volume in one word.</summary>
-    /// <returns>The word.</returns>
+    /// <summary>Gets a short status label for a volume.</summary>
+    /// <returns>The label, such as <c>IN USE</c>.</returns>
     public static string StatusOf(Volume volume)
     {
         if (volume.PendingDelete)

@@ -9,7 +9,7 @@ using Swarm.Unix;
 
 namespace Swarmd.Dashboard;
 
-/// <summary>The options of swarmd for the page that shows the cluster.</summary>
+/// <summary>The swarmd options for the web dashboard.</summary>
 internal static class DashboardFlags
 {
     private const string DefaultAddress = "127.0.0.1:4280";
@@ -47,7 +47,7 @@ internal static class DashboardFlags
 
     /// <summary>Reads the options.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <returns>The settings. Null if there is no dashboard.</returns>
+    /// <returns>The settings, or null if the dashboard is disabled.</returns>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static DashboardSettings? Read(ParseResult parsed)
     {
@@ -87,7 +87,7 @@ internal static class DashboardFlags
                 );
         }
 
-        // Browsers cannot connect to "all addresses".
+        // Browsers cannot connect to a wildcard address.
         bool isAny = address.Address.Equals(IPAddress.Any) || address.Address.Equals(IPAddress.IPv6Any);
         string host = isAny ? Dns.GetHostName() : address.Address.ToString();
         return new UriBuilder(isSecure ? "https" : "http", host, address.Port).Uri;

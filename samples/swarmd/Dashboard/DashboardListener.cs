@@ -12,8 +12,8 @@ using Swarm.Manager;
 namespace Swarmd.Dashboard;
 
 /// <summary>
-/// Serves the dashboard. It listens before the node starts, so that an address in use does not leave a new cluster. Until the node has
-/// started, the page shows this as a problem.
+/// Serves the dashboard. It binds before the node starts, so that a port conflict does not leave a new cluster behind. The dashboard
+/// reports a problem until the node is up.
 /// </summary>
 internal sealed class DashboardListener : WebListener, IAsyncDisposable
 {
@@ -27,13 +27,13 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
         App = Build(settings, links, client, loggers);
     }
 
-    /// <summary>Adds the dashboard, and the service that creates its links, to the services of a node.</summary>
+    /// <summary>Registers the dashboard and its login link service.</summary>
     public static void Add(IServiceCollection services, DashboardSettings settings)
     {
         var links = new SwarmDashboardLinks(settings.Url);
         services.Configure<SwarmManagerOptions>(manager => manager.AddFeature(new LoginFeature(links)));
 
-        // Its only warning is about the keys in memory.
+        // Suppress the Data Protection warning about in-memory keys.
         services.AddLogging(static log => log.AddFilter("Microsoft.AspNetCore.DataProtection", LogLevel.Error));
         services.AddHostedService(s => new DashboardListener(
             settings,
@@ -68,7 +68,7 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
         builder.Services.AddSingleton(client);
         builder.Services.AddSwarmDashboardLogin(links);
 
-        // The keys of the sessions stay in memory. After a restart, users need a new link.
+        // Session keys are kept in memory, so users need a new login link after a restart.
         builder.Services.AddDataProtection().UseEphemeralDataProtectionProvider();
         builder.Services.Configure<KeyManagementOptions>(static keys => keys.XmlRepository = new KeysInMemory());
         builder

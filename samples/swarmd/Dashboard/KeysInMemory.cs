@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.DataProtection.Repositories;
 
 namespace Swarmd.Dashboard;
 
-/// <summary>Prevents that ASP.NET Core writes keys to the home directory. Thread-safe.</summary>
+/// <summary>A thread-safe, in-memory key store that keeps ASP.NET Core from writing keys to the home directory.</summary>
 internal sealed class KeysInMemory : IXmlRepository
 {
     private readonly ConcurrentQueue<XElement> _keys = new();

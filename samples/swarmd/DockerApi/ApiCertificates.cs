@@ -8,7 +8,7 @@ using Swarm.Unix;
 namespace Swarmd.DockerApi;
 
 /// <summary>
-/// The certificates for mutual TLS, with the file names of Docker. Clients need a certificate that an authority in ca.pem signed.
+/// Mutual TLS certificates, stored under Docker's conventional file names. Client certificates must be signed by a CA in ca.pem.
 /// </summary>
 internal sealed class ApiCertificates
 {
@@ -27,8 +27,8 @@ internal sealed class ApiCertificates
     }
 
     /// <summary>Loads the certificates.</summary>
-    /// <param name="directory">The directory with <c>ca.pem</c>, <c>cert.pem</c> and <c>key.pem</c>.</param>
-    /// <exception cref="SwarmException">A file is missing or damaged.</exception>
+    /// <param name="directory">The directory containing <c>ca.pem</c>, <c>cert.pem</c> and <c>key.pem</c>.</param>
+    /// <exception cref="SwarmException">A file is missing or corrupt.</exception>
     public static ApiCertificates Load(string directory)
     {
         try
@@ -45,7 +45,7 @@ internal sealed class ApiCertificates
         }
     }
 
-    /// <summary>Configures a server.</summary>
+    /// <summary>Configures a server to require mutual TLS.</summary>
     public void Apply(HttpsConnectionAdapterOptions https)
     {
         https.ServerCertificate = _own;
@@ -55,7 +55,7 @@ internal sealed class ApiCertificates
         https.ClientCertificateValidation = (client, sent, _) => IsTrusted(client, sent);
     }
 
-    // Otherwise the API would start, and reject each client.
+    // Fail early on a bad ca.pem, rather than starting and rejecting every client.
     private void CheckAuthorities()
     {
         if (_authorities.Count == 0)

@@ -8,7 +8,7 @@ using Swarm.Runtime.Docker;
 
 namespace Swarmd.DockerApi;
 
-/// <summary>The options of swarmd for the <c>docker</c> command.</summary>
+/// <summary>The swarmd options for serving the Docker Engine API.</summary>
 internal static class DockerApiFlags
 {
     private const string UnixScheme = "unix://";
@@ -56,9 +56,11 @@ internal static class DockerApiFlags
 
     /// <summary>Reads the options.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <param name="engine">The address of the node's Docker Engine from the command line. Null if there is none.</param>
-    /// <param name="isStandalone">True if this program is no node. Then there is a default address for the API.</param>
-    /// <returns>The settings. Null if the command line contains no address for the API.</returns>
+    /// <param name="engine">The Docker Engine address from the command line, or null if none was given.</param>
+    /// <param name="isStandalone">
+    /// True in standalone mode, where the process is not a cluster node and the API has a default address.
+    /// </param>
+    /// <returns>The settings, or null if no API address is configured.</returns>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static DockerApiSettings? Read(ParseResult parsed, Uri? engine, bool isStandalone = false)
     {
@@ -91,15 +93,15 @@ internal static class DockerApiFlags
         };
     }
 
-    /// <summary>Finds the Docker Engine of a node that does not serve the API, because it leaves its cluster.</summary>
-    /// <param name="parsed">The command line, with the usual options of the node.</param>
-    /// <param name="configured">The address of the engine from the command line. Null if there is none.</param>
-    /// <returns>The address, which is never an address of the API. Null for the default of the executor.</returns>
+    /// <summary>Resolves the Docker Engine address for a node that only creates or leaves a cluster and does not serve the API.</summary>
+    /// <param name="parsed">The command line, including the node's usual options.</param>
+    /// <param name="configured">The engine address from the command line, or null if none was given.</param>
+    /// <returns>The engine address, which is never one of the API's addresses, or null to use the executor's default.</returns>
     /// <exception cref="SwarmException">The API and the engine have the same address.</exception>
     public static Uri? FindEngine(ParseResult parsed, Uri? configured) =>
         parsed.GetValue(Addresses) is { Length: > 0 } addresses ? FindEngine([.. addresses.Select(ParseAddress)], configured) : configured;
 
-    // Users set DOCKER_HOST to the address of this API, so that the docker command uses it. Then it is not the address of the engine.
+    // Users may point DOCKER_HOST at this API for the Docker CLI, in which case it does not identify the engine.
     private static Uri? FindEngine(EndPoint[] own, Uri? configured)
     {
         Uri? engine = configured ?? EngineHint.GetDefaultAddress();

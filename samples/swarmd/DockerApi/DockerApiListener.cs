@@ -7,12 +7,12 @@ using Swarm.EngineApi;
 namespace Swarmd.DockerApi;
 
 /// <summary>
-/// Serves Docker's Engine API. It listens before the node starts, so that an address in use does not leave a new cluster. Requests wait
-/// until the node has started.
+/// Serves the Docker Engine API. It binds before the node starts, so that an address conflict does not leave a new cluster behind. Requests
+/// wait for the node to start.
 /// </summary>
 internal sealed class DockerApiListener : WebListener, IAsyncDisposable
 {
-    // Docker's engine responds after the same time if it cannot connect to its cluster.
+    // Matches how long Docker Engine waits when it cannot reach its cluster.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
 
     private readonly DockerApiSettings _settings;
@@ -20,10 +20,10 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Creates the web server.</summary>
-    /// <param name="settings">The addresses.</param>
-    /// <param name="loggers">The log of this program.</param>
-    /// <param name="addServices">Adds the services of the API.</param>
-    /// <param name="map">Adds the endpoints of the API.</param>
+    /// <param name="settings">The listener settings.</param>
+    /// <param name="loggers">The application's logger factory.</param>
+    /// <param name="addServices">Registers the API services.</param>
+    /// <param name="map">Maps the API endpoints.</param>
     public DockerApiListener(
         DockerApiSettings settings,
         ILoggerFactory loggers,
@@ -96,7 +96,7 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
                 }
                 catch (TimeoutException)
                 {
-                    // The node still starts. Requests that do not need the cluster work.
+                    // The node is still starting, but requests that don't need the cluster can succeed.
                 }
 
                 await next(context);
@@ -107,7 +107,7 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
 
     private static void Secure(ListenOptions listen, ApiCertificates? certificates)
     {
-        // The docker command upgrades connections, which needs HTTP/1.1.
+        // The Docker CLI uses connection upgrades, which require HTTP/1.1.
         listen.Protocols = HttpProtocols.Http1;
         if (certificates is not null && listen.IPEndPoint is not null)
         {

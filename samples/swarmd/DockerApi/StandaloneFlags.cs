@@ -6,7 +6,7 @@ using Swarm.EngineApi;
 
 namespace Swarmd.DockerApi;
 
-/// <summary>The options of swarmd that make several Docker Engines look like one. There is no node then.</summary>
+/// <summary>The swarmd options for standalone mode, which presents several Docker Engines as one without running a cluster node.</summary>
 internal static class StandaloneFlags
 {
     private static readonly Option<bool> Standalone = new("--standalone")
@@ -38,7 +38,7 @@ internal static class StandaloneFlags
 
     /// <summary>Reads the options.</summary>
     /// <param name="parsed">The command line.</param>
-    /// <returns>Sets the options of the cluster. Null if this program must run a node.</returns>
+    /// <returns>A delegate that applies the options, or null if --standalone is not set.</returns>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public static Action<StandaloneSwarmOptions>? Read(ParseResult parsed)
     {

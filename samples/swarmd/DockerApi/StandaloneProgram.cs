@@ -7,11 +7,11 @@ namespace Swarmd.DockerApi;
 /// <summary>Runs <c>swarmd --standalone</c>: a web server in front of several Docker Engines.</summary>
 internal static class StandaloneProgram
 {
-    /// <summary>Runs until a signal stops this program.</summary>
-    /// <param name="settings">The addresses for clients.</param>
-    /// <param name="configure">Sets the engines.</param>
-    /// <param name="level">The level of the log.</param>
-    /// <param name="stop">Stops the program.</param>
+    /// <summary>Runs until the process receives a shutdown signal.</summary>
+    /// <param name="settings">The listener settings.</param>
+    /// <param name="configure">Configures the engines.</param>
+    /// <param name="level">The minimum log level.</param>
+    /// <param name="stop">Triggers shutdown.</param>
     public static async Task RunAsync(
         DockerApiSettings settings,
         Action<StandaloneSwarmOptions> configure,

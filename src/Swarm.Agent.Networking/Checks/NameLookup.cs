@@ -8,7 +8,7 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Looks up names with the DNS servers of a task. Thread-safe.</summary>
+/// <summary>Resolves names using a task's DNS servers. Thread-safe.</summary>
 internal sealed class NameLookup
 {
     private const int DnsPort = 53;
@@ -19,8 +19,8 @@ internal sealed class NameLookup
     private readonly IPEndPoint[] _servers;
 
     /// <summary>Reads the list of DNS servers.</summary>
-    /// <param name="task">The namespace of the task. The caller disposes it.</param>
-    /// <param name="resolvConf">The lines of the file <c>resolv.conf</c> of the task.</param>
+    /// <param name="task">The task's network namespace, which the caller must dispose.</param>
+    /// <param name="resolvConf">The lines of the task's <c>resolv.conf</c>.</param>
     public NameLookup(NetworkNamespace task, IEnumerable<string> resolvConf)
     {
         _task = task;
@@ -33,9 +33,9 @@ internal sealed class NameLookup
         ];
     }
 
-    /// <summary>Looks up the addresses of a name: the IPv4 addresses, or the IPv6 addresses if there are no others.</summary>
-    /// <param name="stop">Ends the call.</param>
-    /// <returns>The addresses. Empty if the name has none.</returns>
+    /// <summary>Resolves a name to its IPv4 addresses, falling back to IPv6 if there are none.</summary>
+    /// <param name="stop">Cancels the lookup.</param>
+    /// <returns>The addresses, or an empty list if there are none.</returns>
     /// <exception cref="SocketException">No DNS server responded.</exception>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     public async Task<IReadOnlyList<IPAddress>> FindAsync(string name, CancellationToken stop)
@@ -67,7 +67,7 @@ internal sealed class NameLookup
                 }
                 catch (Exception e) when (e is SocketException || (e is OperationCanceledException && !stop.IsCancellationRequested))
                 {
-                    // The server does not respond. Ask the next one.
+                    // No response; try the next server.
                 }
             }
         }

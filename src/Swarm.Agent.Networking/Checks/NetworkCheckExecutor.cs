@@ -8,8 +8,8 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Checks the networks of this node for <c>swarmctl network doctor</c>. Its tasks get their network in the same way as all other tasks.
-/// They look up names and connect to other tasks. They write each result to their output and then end. Thread-safe.
+/// Runs network checks for <c>swarmctl network doctor</c>. Its tasks join networks like any other task, resolve names, connect to other
+/// tasks, write the results to their output and exit. Thread-safe.
 /// </summary>
 internal sealed class NetworkCheckExecutor : ExecutorBase
 {
@@ -17,7 +17,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
     private const int MaxChecks = 10_000;
     private const int MaxConcurrentChecks = 16;
 
-    // The managers send a new network shortly after the task.
+    // A new network can arrive from the managers slightly later than the task.
     private const int MaxNamespaceTries = 3;
 
     private readonly Func<NetworkCheck, NetworkCheckResult> _checkNode;
@@ -47,7 +47,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(dependencies);
 
-        // All tasks of a node have the same networks object.
+        // All tasks on a node share the same ITaskNetworks instance.
         Volatile.Write(ref _networks, dependencies.Networks);
         ClusterTask work = task.Clone();
         work.Spec.Generic.Kind = _work.RuntimeName;
@@ -80,7 +80,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
             }
             catch (TaskControllerException)
             {
-                // The next call waits again until the node knows the networks.
+                // No delay is needed, because the retry itself waits for the networks to arrive.
             }
         }
     }

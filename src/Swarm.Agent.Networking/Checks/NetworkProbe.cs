@@ -9,7 +9,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Runs checks in the network namespace of a task. Thread-safe.</summary>
+/// <summary>Runs checks in a task's network namespace. Thread-safe.</summary>
 internal sealed class NetworkProbe : IDisposable
 {
     private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
@@ -18,7 +18,7 @@ internal sealed class NetworkProbe : IDisposable
     private readonly NameLookup _names;
 
     /// <summary>Opens the namespace.</summary>
-    /// <param name="place">The namespace of the task.</param>
+    /// <param name="place">The task's namespace.</param>
     /// <param name="checkNode">Checks the node itself.</param>
     /// <exception cref="NetlinkException">The namespace does not exist.</exception>
     public NetworkProbe(TaskNamespace place, Func<NetworkCheck, NetworkCheckResult> checkNode)
@@ -28,7 +28,7 @@ internal sealed class NetworkProbe : IDisposable
         _names = new NameLookup(_task, File.ReadLines(place.ResolvConf));
     }
 
-    /// <summary>Runs one check. A failed check has a result with an error.</summary>
+    /// <summary>Runs a check, reporting any failure in the result.</summary>
     public async Task<NetworkCheckResult> RunAsync(NetworkCheck check, CancellationToken stop)
     {
         try
@@ -55,7 +55,7 @@ internal sealed class NetworkProbe : IDisposable
 
     public void Dispose() => _task.Dispose();
 
-    // Without a namespace, the connection starts in the namespace of the node.
+    // If no namespace is given, connects from the node's namespace.
     private static async Task<NetworkCheckResult> ConnectAsync(
         NetworkCheck check,
         NetworkNamespace? place,
@@ -83,7 +83,7 @@ internal sealed class NetworkProbe : IDisposable
         Socket Open() => new(to.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
     }
 
-    // The calls block for up to 20 s, so they must not use threads of the pool.
+    // Measuring blocks for up to 20 s, so keep it off the thread pool.
     private async Task<NetworkCheckResult> MeasureAsync(NetworkCheck check, IPAddress address, CancellationToken stop)
     {
         PacketPath path = await Task.Factory.StartNew(

@@ -6,9 +6,9 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The sizes of packets that reach an address and return, in bytes with all IP headers.</summary>
-/// <param name="LinkMtu">The largest packet that the local link accepts. 0 if there is no route to the address.</param>
-/// <param name="LargestPacket">The size of the largest packet that arrived. 0 if no packet arrived.</param>
+/// <summary>The result of a path MTU probe. Sizes are in bytes and include IP headers.</summary>
+/// <param name="LinkMtu">The MTU of the local link, or 0 if there is no route to the address.</param>
+/// <param name="LargestPacket">The size of the largest packet that got a reply, or 0 if none did.</param>
 internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
 {
     private const int HopLimit = 64;
@@ -17,17 +17,17 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
     // On a busy machine, a single packet can be late or lost.
     private const int Tries = 2;
 
-    // The search ends when it is this exact.
+    // The binary search stops once it is within this many bytes.
     private const int Precision = 8;
     private const int SmallPacket = 128;
     private const int HeaderBytes = 28;
     private const int HeaderBytesV6 = 48;
 
     /// <summary>
-    /// Measures the path to an address with echo requests. If small packets arrive and large packets do not, the method searches for the
-    /// limit. This takes up to 20 s. Call it in the namespace of the sender.
+    /// Measures the path MTU with ICMP echo requests, using binary search if only smaller packets get through. Blocks for up to 20 s and
+    /// must be called in the sender's namespace.
     /// </summary>
-    /// <returns>The sizes.</returns>
+    /// <returns>The link MTU and the largest working packet size.</returns>
     public static PacketPath Measure(IPAddress address)
     {
         int mtu = GetLinkMtu(address);
@@ -87,7 +87,7 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
             }
             catch (PingException)
             {
-                // The kernel rejected the packet, for example because it has no entry for the address. A late entry helps the next try.
+                // The kernel rejected the packet, perhaps because it has no entry for the address yet. A retry may succeed.
             }
         }
 

@@ -4,15 +4,14 @@ using System.Net;
 namespace Swarm.Agent.Networking;
 
 /// <summary>Connects a container to a network. The container engine moves the link into the container.</summary>
-/// <param name="Id">The id of the endpoint in the engine.</param>
-/// <param name="NetworkId">The id of the network object.</param>
+/// <param name="Id">The engine's ID for the endpoint.</param>
+/// <param name="NetworkId">The cluster network ID.</param>
 /// <param name="Owner">
-/// The id of the task, or the id of the container if it has no task. Endpoints with the same value find the names of all their networks.
+/// The task ID, or the container ID if there is no task. Endpoints with the same owner can resolve names on each other's networks.
 /// </param>
-/// <param name="Addresses">The addresses in the network, at most one for each range.</param>
+/// <param name="Addresses">The addresses on the network, at most one per subnet.</param>
 /// <param name="Link">
-/// The name of the link in the namespace of the host, up to 15 characters. It must be unique on the host, and must not change while the
-/// endpoint exists.
+/// The link name in the host namespace, up to 15 characters. It must be unique on the host and stable for the endpoint's lifetime.
 /// </param>
 internal sealed record ContainerEndpoint(string Id, string NetworkId, string Owner, IReadOnlyList<IPAddress> Addresses, string Link)
 {
@@ -20,20 +19,19 @@ internal sealed record ContainerEndpoint(string Id, string NetworkId, string Own
     public bool IsInternal { get; init; }
 
     /// <summary>
-    /// The file of the container's network namespace, as soon as the engine has created it. Networks with direct return need it. Default:
-    /// empty.
+    /// The path of the container's network namespace, or empty until the engine has created it. Required for direct server return.
     /// </summary>
     public string Namespace { get; init; } = "";
 
     /// <summary>
-    /// Whether the container finds the names of its networks in front of the DNS server of its engine. Needs the <see cref="Namespace"/>.
-    /// Default: false.
+    /// Whether a DNS server in front of the engine's resolves cluster names for the container. Requires <see cref="Namespace"/>. The
+    /// default is false.
     /// </summary>
     public bool HasDnsServer { get; init; }
 
     /// <summary>
-    /// The DNS servers of a container that cannot use the DNS server of the network directly. The container has routes to them through the
-    /// balancer, which handles its queries. Default: none.
+    /// The DNS servers of a container that cannot use the network's DNS server directly. Queries to them are routed to the load balancer,
+    /// which handles them. Empty by default.
     /// </summary>
     public IReadOnlyList<IPAddress> DnsServers { get; init; } = [];
 }

@@ -10,14 +10,14 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Connects the part for containers with the networks of the node. If this part cannot start, the node logs the reason and continues
-/// without it. Thread-safe.
+/// Connects the Docker plugin to the node's networks. If the plugin fails to start, the node logs the reason and continues without it.
+/// Thread-safe.
 /// </summary>
-/// <param name="options">The options of the node.</param>
-/// <param name="state">The state of the node.</param>
-/// <param name="worker">Changes the kernel.</param>
-/// <param name="getLinks">Gets the names of the links of the machine.</param>
-/// <param name="plugin">The part for containers. Null if the node connects no containers.</param>
+/// <param name="options">The node's networking options.</param>
+/// <param name="state">The node's networking state.</param>
+/// <param name="worker">Applies changes to the kernel.</param>
+/// <param name="getLinks">Gets the names of the host's links.</param>
+/// <param name="plugin">The Docker plugin, or null if container networking is disabled.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class ContainerHost(
     NodeNetworksOptions options,
@@ -28,10 +28,10 @@ internal sealed class ContainerHost(
     ILogger logger
 ) : IContainerHost, IAsyncDisposable
 {
-    // The reason why the start of the plugin threw. Null if it did not.
+    // The error message if the plugin failed to start; otherwise null.
     private volatile string? _startError;
 
-    /// <summary>The manager of the current session.</summary>
+    /// <summary>The connection to the current session's manager.</summary>
     public ManagerConnection Manager { get; } = new();
 
     public IReadOnlyList<NodeNetwork> Networks => state.Networks;
@@ -40,13 +40,13 @@ internal sealed class ContainerHost(
 
     public IReadOnlySet<string> GetLinks() => getLinks();
 
-    /// <summary>The networks that users can join with their own containers. Null if the node connects no containers.</summary>
+    /// <summary>The networks that user-started containers can join, or null if container networking is disabled.</summary>
     public IAttachableNetworks? Attachable => plugin;
 
     private DockerPlugin? WorkingPlugin => _startError is null ? plugin : null;
 
-    /// <summary>Starts the part for containers.</summary>
-    /// <returns>The endpoints of an earlier run.</returns>
+    /// <summary>Starts the Docker plugin.</summary>
+    /// <returns>The endpoints restored from the previous run.</returns>
     public async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(CancellationToken cancellationToken)
     {
         if (plugin is null)
@@ -66,11 +66,13 @@ internal sealed class ContainerHost(
         }
     }
 
-    /// <summary>Notifies the part for containers of new content.</summary>
+    /// <summary>Notifies the plugin that networks or tasks have changed.</summary>
     public void OnChanged() => WorkingPlugin?.OnChanged();
 
     /// <summary>Gets the networks that a container must join.</summary>
-    /// <exception cref="TaskControllerException">The node cannot connect containers, or does not know a network yet.</exception>
+    /// <exception cref="TaskControllerException">
+    /// Container networking is unavailable, or the node has not received a network yet.
+    /// </exception>
     public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken) =>
         WorkingPlugin?.GetNetworksAsync(task, cancellationToken)
         ?? throw new TaskControllerException(
@@ -106,12 +108,13 @@ internal sealed class ContainerHost(
 
     public async Task ConnectAsync(ContainerEndpoint endpoint, CancellationToken cancellationToken = default)
     {
-        // A container can start while the node itself starts. Until then, the kernel does not change.
+        // A container can start during node startup, when changes are not yet applied to the kernel.
         await state.WaitAsync(() => state.IsStarted, options.MaxNetworkWait, cancellationToken);
         bool isNew = state.Add(endpoint);
         NetworkingReport report = await worker.ApplyAsync().WaitAsync(cancellationToken);
 
-        // Other parts of the networks can fail at the same time. Later, the link is in the container.
+        // Check for the link itself, since reported failures may be unrelated. Skip existing endpoints, whose links have moved into the
+        // container.
         if (isNew && !getLinks().Contains(endpoint.Link))
         {
             await DisconnectAsync(endpoint.Id, cancellationToken);

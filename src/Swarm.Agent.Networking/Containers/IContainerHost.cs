@@ -5,42 +5,46 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The networks of the node, for the part that connects containers. Thread-safe.</summary>
+/// <summary>Exposes the node's networks to the Docker plugin. Thread-safe.</summary>
 internal interface IContainerHost
 {
-    /// <summary>The networks that the node knows now, ordered by id. Do not change them.</summary>
+    /// <summary>The networks currently known to the node, ordered by ID. Treat them as read-only.</summary>
     IReadOnlyList<NodeNetwork> Networks { get; }
 
-    /// <summary>The tasks and attached containers of this node that have addresses now, ordered by id. Do not change them.</summary>
+    /// <summary>The local tasks and attached containers that currently have addresses, ordered by ID. Treat them as read-only.</summary>
     IReadOnlyList<NetworkTask> Tasks { get; }
 
-    /// <summary>Gets the names of the links in the namespace of the host.</summary>
+    /// <summary>Gets the names of the links in the host namespace.</summary>
     IReadOnlySet<string> GetLinks();
 
-    /// <summary>Gets the connection to the manager of the current session. Waits for the next session if there is none.</summary>
-    /// <returns>Calls the manager. Calls fail after the session has ended.</returns>
+    /// <summary>Gets the connection to the current session's manager, waiting for a session if necessary.</summary>
+    /// <returns>A call invoker that is valid until the session closes.</returns>
     Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Waits until the node knows a network and has an address for its balancer there.</summary>
-    /// <param name="networkId">The id of the network object.</param>
-    /// <param name="taskId">If set, also waits until the network has this task. The address then stays the same until the task ends.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <returns>The network. Do not change it.</returns>
-    /// <exception cref="TaskControllerException">Temporary error: the managers did not send the network in time.</exception>
+    /// <summary>Waits until the node has received a network and has a load balancer address on it.</summary>
+    /// <param name="networkId">The cluster network ID.</param>
+    /// <param name="taskId">
+    /// If set, also waits for this task to appear on the network, after which the address is stable for the task's lifetime.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The network, which must not be modified.</returns>
+    /// <exception cref="TaskControllerException">The managers did not send the network in time. This error is transient.</exception>
     Task<NodeNetwork> GetNetworkAsync(string networkId, string? taskId, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Creates the link for a container, in the namespace of the host. If there is already an endpoint with the same id, only its
-    /// <see cref="ContainerEndpoint.Namespace"/> changes.
+    /// Creates a container's link in the host namespace. If the endpoint ID already exists, only its
+    /// <see cref="ContainerEndpoint.Namespace"/> is updated.
     /// </summary>
-    /// <param name="cancellationToken">Ends the wait. The endpoint then still exists.</param>
-    /// <returns>Completes when the link exists. The engine can then move it into the container.</returns>
-    /// <exception cref="TaskControllerException">Temporary error: the link could not be created. The endpoint then does not exist.</exception>
+    /// <param name="cancellationToken">Cancels the wait without removing the endpoint.</param>
+    /// <returns>A task that completes when the link is ready for the engine to move into the container.</returns>
+    /// <exception cref="TaskControllerException">
+    /// The link could not be created, so the endpoint was not added. This error is transient.
+    /// </exception>
     Task ConnectAsync(ContainerEndpoint endpoint, CancellationToken cancellationToken = default);
 
-    /// <summary>Removes the link of a container. Does nothing if the endpoint does not exist.</summary>
-    /// <param name="endpointId">The id of the endpoint.</param>
-    /// <param name="cancellationToken">Ends the wait. The link is still removed.</param>
-    /// <returns>Completes when the link is removed.</returns>
+    /// <summary>Removes a container's link. Does nothing if the endpoint does not exist.</summary>
+    /// <param name="endpointId">The endpoint ID.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the removal.</param>
+    /// <returns>A task that completes when the link has been removed.</returns>
     Task DisconnectAsync(string endpointId, CancellationToken cancellationToken = default);
 }

@@ -3,17 +3,17 @@ using Grpc.Core;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The connection to the manager of the current session. Thread-safe.</summary>
+/// <summary>Tracks the connection to the current session's manager. Thread-safe.</summary>
 internal sealed class ManagerConnection
 {
     private readonly Lock _lock = new();
     private volatile CallInvoker? _current;
     private TaskCompletionSource<CallInvoker> _next = NewSignal();
 
-    /// <summary>Calls the manager of the current session. Null while there is no session.</summary>
+    /// <summary>The current call invoker, or null if there is no session.</summary>
     public CallInvoker? Current => _current;
 
-    /// <summary>Sets the manager of a new session.</summary>
+    /// <summary>Sets the connection for a new session.</summary>
     public void Set(CallInvoker manager)
     {
         lock (_lock)
@@ -24,7 +24,7 @@ internal sealed class ManagerConnection
         }
     }
 
-    /// <summary>Removes the manager after its session has ended, if there is no new session yet.</summary>
+    /// <summary>Clears a closed session's connection, unless a newer one has replaced it.</summary>
     public void Remove(CallInvoker manager)
     {
         lock (_lock)
@@ -33,7 +33,7 @@ internal sealed class ManagerConnection
         }
     }
 
-    /// <summary>Gets the manager of the current session. Waits for the next session if there is none.</summary>
+    /// <summary>Gets the current connection, waiting for a session if necessary.</summary>
     public Task<CallInvoker> GetAsync(CancellationToken cancellationToken)
     {
         lock (_lock)

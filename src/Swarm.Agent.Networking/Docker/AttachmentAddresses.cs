@@ -11,8 +11,8 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Gets addresses for users' containers from the managers, and returns them. The managers store each as a task of this node without a
-/// service. Thread-safe.
+/// Requests and releases addresses for user-started containers. The managers track each allocation as a task on this node with no service.
+/// Thread-safe.
 /// </summary>
 internal sealed class AttachmentAddresses : IAsyncDisposable
 {
@@ -30,10 +30,10 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     private readonly Task _loop;
     private TaskCompletionSource _changed = NewSignal();
 
-    /// <summary>Starts to return unused addresses.</summary>
-    /// <param name="host">The networks of the node.</param>
+    /// <summary>Starts the background loop that releases unused addresses.</summary>
+    /// <param name="host">The node's networks.</param>
     /// <param name="used">Gets the ids of the tasks whose containers are connected.</param>
-    /// <param name="limit">How long the start of a container waits for its address.</param>
+    /// <param name="limit">How long a starting container waits for its address.</param>
     /// <param name="logger">Receives errors.</param>
     public AttachmentAddresses(IContainerHost host, Func<IReadOnlySet<string>> used, TimeSpan limit, TimeProvider time, ILogger logger)
     {
@@ -46,10 +46,10 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     }
 
     /// <summary>Requests an address.</summary>
-    /// <param name="networkId">The id of the network object.</param>
-    /// <param name="requested">The address that the user requested. Null for any address.</param>
+    /// <param name="networkId">The cluster network ID.</param>
+    /// <param name="requested">The address the user requested, or null for any address.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <exception cref="TaskControllerException">There is no address. The message contains the reason.</exception>
+    /// <exception cref="TaskControllerException">No address could be allocated.</exception>
     public async Task<NetworkTask> AttachAsync(string networkId, IPAddress? requested, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(_limit, _time);
@@ -57,7 +57,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         string? taskId = null;
         try
         {
-            // The engine does not send the id of the container here. The executor reports it later in the status of the task.
+            // The engine's request has no container ID. The executor reports it later in the task status.
             var request = new AttachNetworkRequest { Config = new NetworkAttachmentConfig { Target = networkId } };
             if (requested is not null)
             {
@@ -85,7 +85,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the addresses of a task to the managers in the background. Tries again until it succeeds.</summary>
+    /// <summary>Releases a task's addresses in the background, retrying until it succeeds.</summary>
     public void Release(string taskId)
     {
         lock (_lock)
@@ -96,7 +96,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         OnChanged();
     }
 
-    /// <summary>Notifies this object that the tasks of the node have changed.</summary>
+    /// <summary>Signals that the node's tasks have changed.</summary>
     public void OnChanged()
     {
         lock (_lock)
@@ -126,7 +126,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     {
         while (true)
         {
-            // The signal must be read first, otherwise a change in between would be lost.
+            // Capture the signal before checking, so that a concurrent change isn't missed.
             Task changed = GetSignal();
             if (
                 _host.Tasks.FirstOrDefault(t => t.Id == taskId) is { } task
@@ -175,7 +175,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
             }
             catch (TimeoutException)
             {
-                // The next check follows.
+                // Time for the next periodic check.
             }
             catch (OperationCanceledException)
             {
@@ -195,7 +195,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.NotFound)
         {
-            // The task was removed before.
+            // The task was already removed.
         }
         catch (RpcException e)
         {

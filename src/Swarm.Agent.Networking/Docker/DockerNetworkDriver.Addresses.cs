@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The requests for addresses. The engine sends them only for networks that users can join with their own containers.</summary>
+/// <summary>Handles IPAM requests, which the engine sends only for attachable networks.</summary>
 internal sealed partial class DockerNetworkDriver
 {
     private const string AddressTypeOption = "RequestAddressType";
@@ -14,7 +14,7 @@ internal sealed partial class DockerNetworkDriver
     private DriverStep? HandleAddresses(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) =>
         method switch
         {
-            // The managers know all addresses, so the engine does not have to repeat its requests after a restart.
+            // The managers track all addresses, so the engine need not replay requests after a restart.
             "IpamDriver.GetCapabilities" => Respond(new PluginResponse { RequiresMacAddress = false, RequiresRequestReplay = false }),
             "IpamDriver.GetDefaultAddressSpaces" => Respond(
                 new PluginResponse { LocalDefaultAddressSpace = name, GlobalDefaultAddressSpace = name }
@@ -48,12 +48,12 @@ internal sealed partial class DockerNetworkDriver
         IPAddress? address = IPAddress.TryParse(request.Address, out IPAddress? requested) ? requested : null;
         if (request.GetOption(AddressTypeOption) == GatewayType)
         {
-            // Containers do not use this address. The managers have reserved it, if the network has a gateway.
+            // Containers do not use this address. If the network has a gateway, the managers have already reserved it.
             return Respond(Format(address ?? pool.BaseAddress, pool));
         }
 
-        // Tasks already have an address from the managers. This request does not show whether the container belongs to the task. So
-        // CreateEndpoint rejects other containers.
+        // The managers already assigned this address to a task. The request doesn't identify the container, so CreateEndpoint verifies
+        // ownership instead.
         if (address is not null && FindHolder(network, address, tasks) is { IsAttachment: false })
         {
             return Respond(Format(address, pool));
@@ -64,8 +64,8 @@ internal sealed partial class DockerNetworkDriver
             : new DriverStep.Attach(network, pool, address);
     }
 
-    // For a network with IPv4 and IPv6, the engine sends two requests for each container, directly one after the other. The managers assign
-    // both addresses together.
+    // On a dual-stack network, the engine sends two back-to-back requests per container, but the managers assign both addresses together.
+    // This hands out the second one.
     private IPAddress? TakeFree(string network, IPNetwork pool)
     {
         foreach (((string NetworkId, IPAddress Address) key, AddressHolder holder) in _holders)
@@ -87,11 +87,11 @@ internal sealed partial class DockerNetworkDriver
             ? new DriverStep.Detach(holder.TaskId)
             : Respond(PluginResponse.Empty);
 
-    /// <summary>Creates the response to a request for an address.</summary>
+    /// <summary>Creates the response to an address request.</summary>
     public static PluginResponse Format(IPAddress address, IPNetwork pool) =>
         new() { Address = string.Create(CultureInfo.InvariantCulture, $"{address}/{pool.PrefixLength}") };
 
-    // The id contains everything that the driver needs, so the driver does not store pools.
+    // The pool ID encodes the network and subnet, so pools need not be stored.
     private static (string Network, IPNetwork Pool)? ParsePool(string? id)
     {
         int end = id?.IndexOf('/', StringComparison.Ordinal) ?? -1;

@@ -8,51 +8,50 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Decides how the plugin responds to the requests of a Docker Engine. The engine calls it as a network driver and as an address driver.
-/// Deterministic state machine without I/O. Not thread-safe.
+/// Implements Docker's network driver and IPAM driver protocols as a deterministic state machine with no I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The protocol is in <c>libnetwork/docs/remote.md</c> and <c>ipam.md</c> of the engine. For each start of a container, the engine sends
-/// RequestAddress (only in attachable networks), CreateEndpoint and Join, and for each end Leave, DeleteEndpoint and ReleaseAddress. It
-/// ignores errors at the end, and does not send these requests if it was killed.
+/// See <c>libnetwork/docs/remote.md</c> and <c>ipam.md</c> in the Docker Engine source. When a container starts, the engine sends
+/// RequestAddress (attachable networks only), CreateEndpoint and Join. When it stops, the engine sends Leave, DeleteEndpoint and
+/// ReleaseAddress, and ignores any errors. If the engine is killed, these teardown requests are skipped.
 /// </remarks>
-/// <param name="name">The name of the driver in the engine.</param>
-/// <param name="state">The state from before the restart.</param>
+/// <param name="name">The driver name registered with the engine.</param>
+/// <param name="state">The state saved by the previous run.</param>
 internal sealed partial class DockerNetworkDriver(string name, DriverState state)
 {
-    /// <summary>The option of networks in the engine that contains the id of the network object.</summary>
+    /// <summary>The Docker network option that holds the cluster network ID.</summary>
     public const string NetworkOption = "swarm.ext.v1.network.id";
 
     /// <summary>
-    /// The option of endpoints in the engine that contains the id of the task. Only the containers of tasks have it. The engine requests
-    /// the addresses of all containers in the same way, so only this option shows that a container can use the address of a task.
+    /// The Docker endpoint option that holds the task ID, set only for task containers. Address requests look the same for all containers,
+    /// so this is the only evidence that a container may use a task's address.
     /// </summary>
     public const string TaskOption = "swarm.ext.v1.task.id";
 
-    // The engine passes the options of the driver in this group.
+    // The engine nests driver options under this key.
     private const string GenericOptions = "com.docker.network.generic";
 
     private readonly Dictionary<(string NetworkId, IPAddress Address), AddressHolder> _holders = [];
 
-    /// <summary>The current state. Save it after each change of <see cref="Changes"/>.</summary>
+    /// <summary>The current state. Save it whenever <see cref="Changes"/> increases.</summary>
     public DriverState State => state;
 
-    /// <summary>The number of changes of <see cref="State"/>.</summary>
+    /// <summary>The number of times <see cref="State"/> has changed.</summary>
     public int Changes { get; private set; }
 
-    /// <summary>The DNS servers of containers without own ones. The engine reads them from the settings of the machine.</summary>
+    /// <summary>The default DNS servers for containers, which the engine takes from the host's configuration.</summary>
     public IReadOnlyList<IPAddress> EngineDnsServers { get; set; } = [];
 
     /// <summary>Handles a request.</summary>
     /// <param name="method">The name of the method, for example <c>NetworkDriver.Join</c>.</param>
-    /// <param name="tasks">The tasks of this node that have addresses.</param>
-    /// <returns>The next step. Null if the method does not exist.</returns>
+    /// <param name="tasks">The local tasks that have addresses.</param>
+    /// <returns>The step to execute, or null if the method is unknown.</returns>
     public DriverStep? Handle(string method, PluginRequest request, IReadOnlyList<NetworkTask> tasks) =>
         method switch
         {
             "Plugin.Activate" => Respond(new PluginResponse { Implements = ["NetworkDriver", "IpamDriver"] }),
 
-            // The engine manages its part of the network alone. But containers in the network reach other machines.
+            // Each engine manages its network independently, but containers on it can reach other machines.
             "NetworkDriver.GetCapabilities" => Respond(new PluginResponse { Scope = "local", ConnectivityScope = "global" }),
             "NetworkDriver.CreateNetwork" => CreateNetwork(request),
             "NetworkDriver.DeleteNetwork" => DeleteNetwork(request),
@@ -63,8 +62,8 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
                 new PluginResponse { Value = new SortedDictionary<string, string>(StringComparer.Ordinal) }
             ),
 
-            // The engine connects containers to the outside with its own bridge, and publishes ports there. When a container leaves a network,
-            // the engine moves the link back and then deletes the endpoint.
+            // Nothing to do: the engine's bridge provides external connectivity and published ports. When a container leaves, the engine
+            // moves the link back to the host and deletes the endpoint.
             "NetworkDriver.Leave"
             or "NetworkDriver.ProgramExternalConnectivity"
             or "NetworkDriver.RevokeExternalConnectivity"
@@ -75,7 +74,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             _ => HandleAddresses(method, request, tasks),
         };
 
-    /// <summary>Adds an address that a container will use. Without it, the container cannot join the network.</summary>
+    /// <summary>Reserves an address so that a container can join the network with it.</summary>
     public void Hold(string networkId, IPAddress address, AddressHolder holder) => _holders[(networkId, address)] = holder;
 
     /// <summary>Removes the addresses and endpoints of a task.</summary>
@@ -141,7 +140,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             return Fail("the network or the id of the endpoint is unknown");
         }
 
-        // The engine can add an address of its own, if the network has only IPv6 addresses.
+        // On an IPv6-only network, the engine may add an address that the managers did not assign.
         IPAddress[] addresses = [.. requestedAddresses.Where(a => FindHolder(network, a, tasks) is not null)];
         if (addresses.Length == 0 || FindHolder(network, addresses[0], tasks) is not { } holder)
         {
@@ -168,7 +167,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             return Fail("containers in networks of the cluster cannot select their MAC address. Remove the option --mac-address.");
         }
 
-        // An engine that was killed does not delete its endpoints. Then the same task gets another endpoint with the same address.
+        // A killed engine leaves stale endpoints behind, so replace any that have the same address.
         var endpoint = new DriverEndpoint(network, [.. addresses.Select(static a => a.ToString())], holder.TaskId, holder.IsAttachment)
         {
             IsInternal = tasks.Any(t => t.Id == holder.TaskId && t.IsInternal),
@@ -186,7 +185,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         state.Endpoints[request.EndpointId!] = endpoint;
         Changes++;
 
-        // The engine rejects a response that repeats fields of the request.
+        // The engine rejects a response that sets a field already set in the request.
         var response = new PluginResponse { Interface = new EndpointInterface { MacAddress = requested.Length > 0 ? null : link } };
         return lost.Length > 0 ? new DriverStep.Replace(lost, response) : Respond(response);
     }
@@ -198,8 +197,8 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             return Fail("the node does not know this container any longer. Start the container again.");
         }
 
-        // The executor sets the DNS servers of tasks. For other containers, only the engine knows them. A container cannot have two routes to
-        // the same server, so only its first network gets the queries. The DNS server there knows the names of all its networks.
+        // The executor configures DNS for tasks, while other containers use the engine's servers. A container cannot have two routes to one
+        // server, so queries go to its first network, whose DNS server resolves names for all of the container's networks.
         bool isFirst = !state.Endpoints.Any(e => e.Key != request.EndpointId && e.Value.Sandbox == request.SandboxKey);
         endpoint = endpoint with
         {
@@ -218,7 +217,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         return new DriverStep.Disconnect(request.EndpointId ?? "");
     }
 
-    // If the state was lost, the addresses show the network, because the networks of a cluster do not overlap.
+    // If the state was lost, infer the network from the addresses. Cluster networks never overlap.
     private string? FindNetwork(IPAddress[] addresses, IReadOnlyList<NetworkTask> tasks) =>
         _holders
             .Keys.Where(h => addresses.Contains(h.Address))
@@ -228,7 +227,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             )
             .FirstOrDefault();
 
-    // Other nodes compute the same link address from the addresses.
+    // Other nodes derive the same MAC address from the IP addresses.
     private static string FormatLinkAddress(IReadOnlyList<IPAddress> addresses) =>
         string.Join(
             ':',
@@ -257,12 +256,12 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
 }
 
 /// <summary>The task that holds an address.</summary>
-/// <param name="TaskId">The id of the task.</param>
-/// <param name="IsAttachment">Whether the task only holds the address of a user's container.</param>
-/// <param name="IsFree">Whether the engine has not received the address yet.</param>
+/// <param name="TaskId">The task ID.</param>
+/// <param name="IsAttachment">Whether the task exists only to reserve an address for a user-started container.</param>
+/// <param name="IsFree">Whether the address has yet to be handed to the engine.</param>
 internal sealed record AddressHolder(string TaskId, bool IsAttachment, bool IsFree = false);
 
-/// <summary>The work that a request of the engine needs. The plugin executes it and sends the response.</summary>
+/// <summary>The action that the plugin must take to answer an engine request.</summary>
 internal abstract record DriverStep
 {
     /// <summary>Sends the response immediately.</summary>
@@ -277,13 +276,13 @@ internal abstract record DriverStep
     /// <summary>Removes the link of an endpoint, and then sends an empty response.</summary>
     internal sealed record Disconnect(string EndpointId) : DriverStep;
 
-    /// <summary>Requests an address for a user's container from the managers, and then sends the address.</summary>
-    /// <param name="NetworkId">The id of the network object.</param>
-    /// <param name="Pool">The range that must contain the address.</param>
-    /// <param name="Requested">The address that the user requested. Null for any address.</param>
+    /// <summary>Obtains an address for a user-started container from the managers and responds with it.</summary>
+    /// <param name="NetworkId">The cluster network ID.</param>
+    /// <param name="Pool">The subnet that must contain the address.</param>
+    /// <param name="Requested">The address the user requested, or null for any address.</param>
     internal sealed record Attach(string NetworkId, IPNetwork Pool, IPAddress? Requested) : DriverStep;
 
-    /// <summary>Returns the addresses of a user's container to the managers in the background, and sends an empty response.</summary>
+    /// <summary>Releases a user-started container's addresses in the background and sends an empty response.</summary>
     /// <param name="TaskId">The id of the task that holds the addresses.</param>
     internal sealed record Detach(string TaskId) : DriverStep;
 }

@@ -3,7 +3,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The networks that users can join with their own containers.</summary>
+/// <summary>Exposes the networks that user-started containers can join.</summary>
 internal sealed partial class DockerPlugin : IAttachableNetworks
 {
     private IReadOnlyList<ContainerNetwork>? _attachable;
@@ -16,7 +16,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
     public IReadOnlyList<ContainerNetwork>? Networks => Volatile.Read(ref _attachable);
 
     /// <inheritdoc/>
-    /// <remarks>An endpoint is in the list only after the engine has stored it. So an endpoint that the engine does not have is lost.</remarks>
+    /// <remarks>Endpoints are listed only after the engine has stored them, so any that the engine doesn't know about are stale.</remarks>
     public IReadOnlyCollection<string> Endpoints
     {
         get
@@ -96,7 +96,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
     }
 
-    // The requests of the engine do not contain the id of the container. The executor can find it now.
+    // Engine requests don't include the container ID, so notify the executor, which can now look it up.
     private void OnJoined(string endpointId)
     {
         if (Attachments.ContainsKey(endpointId))
@@ -105,7 +105,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
     }
 
-    // The plugin is notified only after the node knows its networks. Without a working plugin, the engine cannot create them.
+    // Called only once the node has received its networks. The engine cannot create them unless the plugin is listening.
     private void UpdateAttachable()
     {
         if (_host is not { } host || _phase is not Phase.Listening)
@@ -120,7 +120,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
                 .Select(n => EngineNetworkMapping.Create(_name, n, [])),
         ];
 
-        // Definitions of networks never change.
+        // Network definitions are immutable, so comparing IDs is enough.
         string ids = string.Join(' ', networks.Select(static n => n.Id));
         if (_attachable is null || ids != _attachableIds)
         {

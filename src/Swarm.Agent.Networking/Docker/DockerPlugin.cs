@@ -11,16 +11,16 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Connects the containers of a Docker Engine. The engine finds this plugin in its folder for plugins, and calls it when containers start
-/// and end. Thread-safe.
+/// Connects Docker containers to cluster networks. The engine discovers this plugin in its plugin directory and calls it when containers
+/// start and stop. Thread-safe.
 /// </summary>
-/// <param name="options">The options of the node.</param>
+/// <param name="options">The node's networking options.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger logger, TimeProvider time) : IAsyncDisposable
 {
     private readonly Lock _lock = new();
 
-    // The engine stores this name with its networks. It stays the same if the node gets another id.
+    // The engine stores this name with its networks, so it stays the same even if the node ID changes.
     private readonly string _name = ContainerNetwork.DriverPrefix + options.Owner;
     private readonly DriverStateFile _file = new(Path.Combine(options.StateDirectory, "docker-networks.json"), logger);
     private readonly SandboxWatch _sandboxes = new(time);
@@ -29,15 +29,15 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private int _savedChanges;
     private bool _isDescribed;
 
-    // Null before the start. The engine can call the plugin only after they are set.
+    // Set by StartAsync before the engine can call the plugin.
     private IContainerHost? _host;
     private AttachmentAddresses? _attachments;
 
     /// <summary>
-    /// Starts the plugin. Call it once, before the node changes the kernel for the first time. Until then, the links of running containers stay
-    /// as they are.
+    /// Starts the plugin. Call once, before the node first configures the kernel. The links of running containers are left untouched until
+    /// then.
     /// </summary>
-    /// <returns>The endpoints that existed when the program stopped. All other endpoints are removed from the kernel.</returns>
+    /// <returns>The endpoints that existed when the process last stopped. All others are removed from the kernel.</returns>
     public async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(IContainerHost host, CancellationToken cancellationToken)
     {
         DriverState state = _file.Load();
@@ -52,7 +52,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             DescribeAbsence();
         }
 
-        // Nodes in different containers can have the same path, but share one engine.
+        // Nodes in separate containers can end up with the same socket path while sharing one engine.
         bool isUsed = PluginFolder.HasListener(socket);
         try
         {
@@ -87,7 +87,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         ];
     }
 
-    /// <summary>Gets the networks that the container of a task must join.</summary>
+    /// <summary>Gets the networks that a task's container must join.</summary>
     public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         List<ContainerNetwork> networks = [];
@@ -103,7 +103,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
                     : new TaskControllerException(TaskControllerErrorKind.Temporary, "the networks of the node have not started yet");
             }
 
-            // The balancer is the DNS server of the container, and the engine cannot change this address later.
+            // Wait for a stable load balancer address. It becomes the container's DNS server, which the engine cannot change later.
             NodeNetwork network = await _host!.GetNetworkAsync(attachment.Network.Id, task.Id, cancellationToken);
             IPAddress[] addresses = [.. attachment.Addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
             lock (_lock)
@@ -118,7 +118,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         return networks;
     }
 
-    /// <summary>Removes the endpoints of a task after its container has ended.</summary>
+    /// <summary>Removes a task's endpoints after its container has exited.</summary>
     public async Task ReleaseAsync(string taskId, CancellationToken cancellationToken)
     {
         if (_host is not { } host)
@@ -139,7 +139,9 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         }
     }
 
-    /// <summary>Notifies the plugin that networks or tasks of the node changed. Returns immediately. Calls must not overlap.</summary>
+    /// <summary>
+    /// Notifies the plugin that the node's networks or tasks have changed. Does not block and must not be called concurrently.
+    /// </summary>
     public void OnChanged()
     {
         _attachments?.OnChanged();
@@ -148,7 +150,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
 
     public async ValueTask DisposeAsync()
     {
-        // The server waits for requests in progress, and some of them wait for an address.
+        // Cancel address requests first, because the server waits for in-flight requests.
         if (_attachments is not null)
         {
             await _attachments.DisposeAsync();
@@ -162,7 +164,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         await _sandboxes.DisposeAsync();
     }
 
-    /// <summary>Handles one request of the engine.</summary>
+    /// <summary>Handles a request from the engine.</summary>
     internal async Task<PluginResponse?> HandleAsync(string method, PluginRequest request, CancellationToken aborted)
     {
         IContainerHost host = _host!;
@@ -268,7 +270,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         return DockerNetworkDriver.Format(first, attach.Pool);
     }
 
-    // If the engine was killed, it releases the address, but does not delete the endpoint.
+    // After being killed, the engine releases the address without deleting the endpoint.
     private async Task RemoveAttachmentAsync(string taskId, CancellationToken cancellationToken)
     {
         await ReleaseAsync(taskId, cancellationToken);
@@ -312,7 +314,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         };
     }
 
-    // Call this method in the lock. Without networks in the engine, the engine never calls the plugin.
+    // The caller must hold the lock. The fallback spec file is needed only while the engine has networks that use this plugin.
     private void DescribeAbsence()
     {
         bool isNeeded = _driver.State.Networks.Count > 0;
@@ -340,7 +342,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         _isDescribed = isNeeded;
     }
 
-    // Call this method in the lock.
+    // The caller must hold the lock.
     private void Save()
     {
         if (_driver.Changes != _savedChanges)
@@ -357,7 +359,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
 
         public sealed record Listening(PluginServer Server) : Phase;
 
-        /// <summary>The socket could not be created. The plugin still removes the endpoints of an earlier run.</summary>
+        /// <summary>The socket could not be created. The plugin still cleans up endpoints from the previous run.</summary>
         public sealed record Failed(string Reason) : Phase;
     }
 }

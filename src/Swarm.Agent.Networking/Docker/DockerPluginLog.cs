@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The log messages of the plugin for Docker Engines.</summary>
+/// <summary>Log messages for the Docker plugin.</summary>
 internal static partial class DockerPluginLog
 {
     [LoggerMessage(

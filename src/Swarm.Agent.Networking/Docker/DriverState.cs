@@ -6,32 +6,32 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The data that the plugin needs again after a restart. The engine does not repeat earlier requests.</summary>
+/// <summary>Plugin state that must survive a restart, because the engine does not replay requests.</summary>
 internal sealed record DriverState
 {
-    /// <summary>The boot of the machine that the endpoints belong to. The kernel has no links of earlier boots.</summary>
+    /// <summary>The kernel boot ID under which the endpoints were created. Links do not survive a reboot.</summary>
     public string BootId { get; init; } = "";
 
-    /// <summary>The networks: the id in the engine, and the id of the network object.</summary>
+    /// <summary>Maps Docker network IDs to cluster network IDs.</summary>
     public SortedDictionary<string, string> Networks { get; init; } = new(StringComparer.Ordinal);
 
-    /// <summary>The endpoints by their id in the engine.</summary>
+    /// <summary>The endpoints, keyed by Docker endpoint ID.</summary>
     public SortedDictionary<string, DriverEndpoint> Endpoints { get; init; } = new(StringComparer.Ordinal);
 }
 
-/// <summary>A container in a network.</summary>
-/// <param name="NetworkId">The id of the network object.</param>
+/// <summary>A container's connection to a network.</summary>
+/// <param name="NetworkId">The cluster network ID.</param>
 /// <param name="Addresses">The addresses without prefix lengths.</param>
 /// <param name="TaskId">The id of the task that holds the addresses.</param>
-/// <param name="IsAttachment">Whether the container belongs to a user, and the task only holds its addresses.</param>
+/// <param name="IsAttachment">Whether this is a user-started container whose task only reserves its addresses.</param>
 internal sealed record DriverEndpoint(string NetworkId, IReadOnlyList<string> Addresses, string TaskId, bool IsAttachment)
 {
-    // Engines use 64 hexadecimal digits for ids. A link has a name of up to 15 characters.
+    // Docker IDs have 64 hex digits, but link names are limited to 15 characters.
     private const string LinkPrefix = "swc";
     private const int LinkDigits = 12;
 
     /// <summary>
-    /// The file of the container's network namespace. Null until the container uses the endpoint. After that, the engine has stored the
+    /// The path of the container's network namespace, or null until the container joins. A value implies that the engine has stored the
     /// endpoint.
     /// </summary>
     public string? Sandbox { get; init; }
@@ -39,16 +39,16 @@ internal sealed record DriverEndpoint(string NetworkId, IReadOnlyList<string> Ad
     /// <summary>Whether the task may reach only its own networks. This still holds after the managers forget the task.</summary>
     public bool IsInternal { get; init; }
 
-    /// <summary>The DNS servers that the container uses through the balancer.</summary>
+    /// <summary>The DNS servers whose traffic is routed through the load balancer.</summary>
     public IReadOnlyList<string> DnsServers { get; init; } = [];
 
-    /// <summary>Gets whether a link name can be created from the id of an endpoint.</summary>
+    /// <summary>Determines whether a link name can be derived from an endpoint ID.</summary>
     public static bool IsId(string? id) => id is { Length: >= LinkDigits } && id.All(char.IsAsciiLetterOrDigit);
 
-    /// <summary>Converts the endpoint for the networks of the node.</summary>
+    /// <summary>Converts this endpoint to a <c>ContainerEndpoint</c>.</summary>
     public ContainerEndpoint ToContainer(string id)
     {
-        // A user's container has one task for each of its networks. Only the sandbox is the same in all networks.
+        // A user-started container has one task per network, so only its sandbox identifies it across networks.
         string owner = IsAttachment && Sandbox is { Length: > 0 } sandbox ? sandbox : TaskId;
         return new ContainerEndpoint(id, NetworkId, owner, [.. Addresses.Select(IPAddress.Parse)], LinkPrefix + id[..LinkDigits])
         {
@@ -63,9 +63,9 @@ internal sealed record DriverEndpoint(string NetworkId, IReadOnlyList<string> Ad
 [JsonSerializable(typeof(DriverState))]
 internal sealed partial class DriverStateJson : JsonSerializerContext;
 
-/// <summary>Stores the state of the plugin in a file. Not thread-safe.</summary>
-/// <param name="path">The path of the file.</param>
-/// <param name="logger">Receives errors. The plugin continues without the file.</param>
+/// <summary>Persists the plugin state to a file. Not thread-safe.</summary>
+/// <param name="path">The file path.</param>
+/// <param name="logger">Logs file errors, which are not fatal.</param>
 internal sealed class DriverStateFile(string path, ILogger logger)
 {
     private const string BootIdFile = "/proc/sys/kernel/random/boot_id";
@@ -98,7 +98,7 @@ internal sealed class DriverStateFile(string path, ILogger logger)
     {
         try
         {
-            // The file is not flushed to disk. After a power failure, all its endpoints are gone, and the addresses show the networks.
+            // No need to flush: endpoints don't survive a power failure, and networks can be inferred from addresses.
             File.WriteAllBytes(path + ".new", JsonSerializer.SerializeToUtf8Bytes(state, DriverStateJson.Default.DriverState));
             File.Move(path + ".new", path, overwrite: true);
         }

@@ -6,20 +6,18 @@ using Swarm.Core.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Lets users' containers find the names of the cluster. Their DNS server is part of the engine, and only knows containers of this engine.
-/// Engines before version 28 send all other queries to the DNS servers of the machine, from inside the container. The container gets routes to
-/// these servers through the balancer of its network, which responds itself. Later engines send these queries from the machine. But they
-/// create the namespace of the container first. So the node can put its own DNS server there, in front of that of the engine
-/// (<see cref="Swarm.Agent.Networking.ContainerEndpoint.HasDnsServer"/>).
+/// Lets user-started containers resolve cluster names, since Docker's embedded DNS server knows only local containers. Before version 28,
+/// Docker forwards other queries to the host's DNS servers from inside the container, so we route those addresses to the network's load
+/// balancer, which answers instead. Later versions forward from the host but create the container's namespace first, which lets the node
+/// place a DNS server there in front of Docker's (<see cref="Swarm.Agent.Networking.ContainerEndpoint.HasDnsServer"/>).
 /// </summary>
 internal static class EngineDns
 {
-    // If the machine uses systemd-resolved, the first file only contains a loopback address. Engines then read the second file.
+    // With systemd-resolved, the first file lists only a loopback address, so Docker reads the second.
     private static readonly string[] Files = [ResolverSettings.MachineFile, "/run/systemd/resolve/resolv.conf"];
 
     /// <summary>
-    /// Gets the DNS servers of containers. A server on the machine itself is not in the list, because the engine does not query it from
-    /// inside the container.
+    /// Gets the upstream DNS servers for containers, excluding host-local ones, which the engine does not query from inside the container.
     /// </summary>
     public static IReadOnlyList<IPAddress> Read() =>
         [
@@ -31,7 +29,7 @@ internal static class EngineDns
         ];
 
     /// <summary>Creates the routes to DNS servers.</summary>
-    /// <returns>The routes. Null if there are none.</returns>
+    /// <returns>The routes, or null if there are none.</returns>
     public static IReadOnlyList<StaticRoute>? CreateRoutes(IReadOnlyList<IPAddress> servers, NodeNetwork network)
     {
         IPAddress[] balancers = [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
@@ -52,7 +50,7 @@ internal static class EngineDns
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Containers of users then only find the names of containers on this machine.
+            // User-started containers will resolve only local container names.
             return [];
         }
     }

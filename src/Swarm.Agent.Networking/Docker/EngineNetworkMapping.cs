@@ -9,12 +9,12 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Converts networks of the cluster to networks of the engine. Pure functions.</summary>
+/// <summary>Pure functions that map cluster networks to Docker networks.</summary>
 internal static class EngineNetworkMapping
 {
     /// <summary>
-    /// Gets whether users can join a network with their own containers. Older engines request an IPv4 address for each container, so the
-    /// network needs an IPv4 range.
+    /// Determines whether user-started containers can join a network. An IPv4 subnet is required, because older engines request an IPv4
+    /// address for every container.
     /// </summary>
     public static bool IsAttachable(Network network) =>
         network.Spec is { Attachable: true }
@@ -23,20 +23,20 @@ internal static class EngineNetworkMapping
         && network.GetSubnets().Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetwork);
 
     /// <summary>
-    /// Gets the way of a container to the outside. Services can publish ports without translation of the clients' addresses. Then the replies
-    /// must leave through the network for published ports.
+    /// Gets a container's default gateways. Published ports can preserve client addresses, in which case replies must leave through the
+    /// ingress network.
     /// </summary>
-    /// <param name="network">The network of the node.</param>
+    /// <param name="network">The network that the container is joining.</param>
     /// <param name="hasEnginePorts">
-    /// Whether the engine itself publishes ports of the container. It does this only if it connects the container to the outside.
+    /// Whether the engine publishes any of the container's ports, which it does only when it provides external connectivity.
     /// </param>
-    /// <returns>The addresses of the balancer. Empty if the engine connects the container to the outside.</returns>
+    /// <returns>The load balancer addresses, or an empty list if the engine provides external connectivity.</returns>
     public static IReadOnlyList<IPAddress> GetGateways(NodeNetwork network, bool hasEnginePorts) =>
         network.Network.IsIngress() && !hasEnginePorts
             ? [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()]
             : [];
 
-    /// <summary>Creates the settings for the engine. They are the same for all containers, except addresses and DNS servers.</summary>
+    /// <summary>Creates the Docker network settings. Only the addresses and DNS servers vary by container.</summary>
     public static ContainerNetwork Create(string driver, NodeNetwork network, IReadOnlyList<IPAddress> addresses)
     {
         Network definition = network.Network;
@@ -44,8 +44,8 @@ internal static class EngineNetworkMapping
         bool isAttachable = IsAttachable(definition);
         return new ContainerNetwork(definition.Id, name, driver, definition.GetSubnets())
         {
-            // With another address driver, the engine would select addresses without the managers. But it needs this driver to start, so
-            // other networks do not use it.
+            // Any other IPAM driver would assign addresses without consulting the managers. Use ours only for attachable networks, because
+            // it makes engine startup depend on the plugin.
             AddressDriver = isAttachable ? driver : SwarmDefaults.IpamDriver,
             Gateways = [.. (definition.Ipam?.Configs ?? []).Select(static c => NetworkObjects.ParseAddress(c.Gateway)).OfType<IPAddress>()],
             Options = new SortedDictionary<string, string>(StringComparer.Ordinal) { [DockerNetworkDriver.NetworkOption] = definition.Id },
@@ -53,7 +53,7 @@ internal static class EngineNetworkMapping
             IsAttachable = isAttachable,
             Addresses = addresses,
 
-            // Names of services do not belong to the network for published ports.
+            // The ingress network has no service discovery.
             DnsServers = definition.IsIngress()
                 ? []
                 : [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()],

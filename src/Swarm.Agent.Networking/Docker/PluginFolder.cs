@@ -6,20 +6,20 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The folders in which engines find their plugins.</summary>
+/// <summary>Manages files in Docker's plugin discovery directories.</summary>
 internal static class PluginFolder
 {
     private const string Description = ".json";
     private const string DirectoryField = "Directory";
 
     /// <summary>
-    /// Describes a plugin for the time in which its node does not run, for example because the engine starts first. An engine waits 15 s for
-    /// a plugin that it does not find, and repeats this for each network and container. It reads this file only if there is no socket. The
-    /// address in the file is invalid, so the engine continues immediately, and shows the address as the reason.
+    /// Writes a fallback plugin spec file for when the node is not running, such as when Docker starts first. Without it, Docker waits 15 s
+    /// for the missing plugin per network and container. Docker reads the file only if there is no socket, fails fast on its deliberately
+    /// invalid address, and shows that address in the error.
     /// </summary>
-    /// <param name="folder">The folder for descriptions. It is created if it does not exist.</param>
+    /// <param name="folder">The plugin spec directory, which is created if necessary.</param>
     /// <param name="name">The name of the plugin.</param>
-    /// <param name="directory">The directory of the node. When it no longer exists, other nodes remove the file.</param>
+    /// <param name="directory">The node's state directory. Other nodes remove the spec file once this directory is gone.</param>
     /// <exception cref="IOException">The file cannot be written.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot write the file.</exception>
     public static void DescribeAbsence(string folder, string name, string directory)
@@ -35,7 +35,7 @@ internal static class PluginFolder
         File.Move(Path.Combine(folder, name + ".new"), Path.Combine(folder, name + Description), overwrite: true);
     }
 
-    /// <summary>Removes the description of a plugin. The engine has no networks that need the plugin.</summary>
+    /// <summary>Removes a plugin's spec file once no Docker network needs the plugin.</summary>
     /// <exception cref="IOException">The file cannot be deleted.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot delete the file.</exception>
     public static void RemoveDescription(string folder, string name)
@@ -46,8 +46,8 @@ internal static class PluginFolder
         }
     }
 
-    /// <summary>Removes the descriptions of nodes whose directories no longer exist.</summary>
-    /// <param name="folder">The folder for descriptions. Does nothing if it does not exist.</param>
+    /// <summary>Removes the spec files of nodes whose state directories no longer exist.</summary>
+    /// <param name="folder">The plugin spec directory, which need not exist.</param>
     public static void RemoveUnusedDescriptions(string folder)
     {
         try
@@ -62,16 +62,16 @@ internal static class PluginFolder
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The files do no harm. If the folder does not work, the node reports it when it writes its own description.
+            // Stale files are harmless. Directory problems are reported when the node writes its spec file.
         }
     }
 
     /// <summary>
-    /// Removes the sockets of nodes that were killed and did not start again. When an engine searches for a volume, it calls each plugin in
-    /// the folder. It waits about 15 s for a plugin that does not respond.
+    /// Removes stale sockets left by killed nodes. Docker calls every plugin in the directory when it looks up a volume, and waits about 15
+    /// s for each unresponsive one.
     /// </summary>
-    /// <param name="folder">The folder. Does nothing if it does not exist.</param>
-    /// <param name="createdBefore">Newer sockets are not removed, because their nodes can be about to start.</param>
+    /// <param name="folder">The plugin socket directory, which need not exist.</param>
+    /// <param name="createdBefore">The cutoff time. Newer sockets are kept because their nodes may still be starting.</param>
     public static void RemoveUnused(string folder, DateTimeOffset createdBefore)
     {
         try
@@ -86,7 +86,7 @@ internal static class PluginFolder
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // If the folder does not work, the start of the plugin reports the reason.
+            // Directory problems are reported when the plugin starts.
         }
     }
 
@@ -103,7 +103,7 @@ internal static class PluginFolder
         }
     }
 
-    /// <summary>Gets whether a program accepts connections on a socket.</summary>
+    /// <summary>Determines whether a process is listening on a socket.</summary>
     public static bool HasListener(string socket)
     {
         if (!File.Exists(socket))

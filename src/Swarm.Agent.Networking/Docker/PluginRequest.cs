@@ -5,24 +5,23 @@ using System.Text.Json.Serialization;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// A request from the engine. The requests of all methods share their field names, so one type contains the fields of all requests. Unknown
-/// fields are ignored.
+/// A request from the engine. Field names are consistent across methods, so one type covers them all. Unknown fields are ignored.
 /// </summary>
 internal sealed record PluginRequest
 {
-    /// <summary>The id of the network in the engine, which differs from the id of the network object.</summary>
+    /// <summary>The Docker network ID, which differs from the cluster network ID.</summary>
     [JsonPropertyName("NetworkID")]
     public string? NetworkId { get; init; }
 
     [JsonPropertyName("EndpointID")]
     public string? EndpointId { get; init; }
 
-    /// <summary>The file of the container's network namespace. The file may not exist yet. All endpoints of a container have the same.</summary>
+    /// <summary>The path of the container's network namespace, shared by all its endpoints. The file may not exist yet.</summary>
     public string? SandboxKey { get; init; }
 
     public EndpointInterface? Interface { get; init; }
 
-    /// <summary>The options of the network, the endpoint or the address. Their values can have any type.</summary>
+    /// <summary>The network, endpoint or address options. Values can be of any JSON type.</summary>
     public Dictionary<string, JsonElement>? Options { get; init; }
 
     public string? Pool { get; init; }
@@ -32,10 +31,10 @@ internal sealed record PluginRequest
 
     public string? Address { get; init; }
 
-    /// <summary>Gets an option that is a text. Returns null if it is missing.</summary>
+    /// <summary>Gets a string option, or null if it is missing.</summary>
     public string? GetOption(string name) => Options is not null && Options.TryGetValue(name, out JsonElement value) ? TextOf(value) : null;
 
-    /// <summary>Gets an option from a group of options. Returns null if it is missing.</summary>
+    /// <summary>Gets a string option nested in a group, or null if it is missing.</summary>
     public string? GetOption(string group, string name) =>
         Options is not null
         && Options.TryGetValue(group, out JsonElement options)
@@ -44,7 +43,7 @@ internal sealed record PluginRequest
             ? TextOf(value)
             : null;
 
-    /// <summary>Gets whether the engine itself publishes ports of the container.</summary>
+    /// <summary>Determines whether the engine publishes any of the container's ports.</summary>
     public bool HasEnginePorts() =>
         Options is not null
         && Options.TryGetValue("com.docker.network.portmap", out JsonElement ports)

@@ -6,7 +6,7 @@ namespace Swarm.Agent.Networking;
 /// <summary>A response to the engine. Fields that a method does not use are null and are not sent.</summary>
 internal sealed record PluginResponse
 {
-    /// <summary>The response of methods that return nothing.</summary>
+    /// <summary>The response for methods that return nothing.</summary>
     public static PluginResponse Empty { get; } = new();
 
     public IReadOnlyList<string>? Implements { get; init; }
@@ -36,37 +36,37 @@ internal sealed record PluginResponse
 
     public InterfaceName? InterfaceName { get; init; }
 
-    /// <summary>The way of a container to the outside. Null if the engine connects it to the outside.</summary>
+    /// <summary>The container's default gateway, or null if the engine provides external connectivity.</summary>
     public string? Gateway { get; init; }
 
     public string? GatewayIPv6 { get; init; }
 
-    /// <summary>Additional routes of a container.</summary>
+    /// <summary>Additional routes for the container.</summary>
     public IReadOnlyList<StaticRoute>? StaticRoutes { get; init; }
 
     /// <summary>Additional information about an endpoint.</summary>
     public IReadOnlyDictionary<string, string>? Value { get; init; }
 
-    /// <summary>The error text of network methods.</summary>
+    /// <summary>The error message for network driver methods.</summary>
     public string? Err { get; init; }
 
-    /// <summary>The error text of address methods.</summary>
+    /// <summary>The error message for IPAM driver methods.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Creates the response to a request that failed.</summary>
-    /// <param name="reason">The reason in one line. Users see it in the output of the engine's client.</param>
+    /// <summary>Creates an error response.</summary>
+    /// <param name="reason">A single-line message that the Docker CLI shows to the user.</param>
     public static PluginResponse Fail(string reason) => new() { Err = reason, Error = reason };
 }
 
 /// <summary>The link that the engine moves into a container.</summary>
-/// <param name="SrcName">The name of the link in the namespace of the host.</param>
-/// <param name="DstPrefix">The first part of its new name. The engine adds a number.</param>
+/// <param name="SrcName">The link name in the host namespace.</param>
+/// <param name="DstPrefix">The name prefix inside the container, to which the engine appends a number.</param>
 internal sealed record InterfaceName(string SrcName, string DstPrefix);
 
-/// <summary>A route of a container.</summary>
-/// <param name="Destination">The destination with its prefix length.</param>
-/// <param name="RouteType">0 for a route through another machine.</param>
-/// <param name="NextHop">The address of the other machine.</param>
+/// <summary>A static route to add to a container.</summary>
+/// <param name="Destination">The destination in CIDR notation.</param>
+/// <param name="RouteType">0 for a route through a next hop.</param>
+/// <param name="NextHop">The next-hop address.</param>
 internal sealed record StaticRoute(string Destination, int RouteType, string NextHop);
 
 /// <summary>Serializes messages without reflection.</summary>

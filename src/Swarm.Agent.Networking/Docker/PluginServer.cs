@@ -12,15 +12,15 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Handles a request of the engine.</summary>
+/// <summary>Handles a request from the engine.</summary>
 /// <param name="method">The name of the method.</param>
-/// <param name="aborted">Cancelled when the engine closes the connection.</param>
-/// <returns>The response. Null if the method does not exist.</returns>
+/// <param name="aborted">Canceled when the engine closes the connection.</param>
+/// <returns>The response, or null if the method is unknown.</returns>
 internal delegate Task<PluginResponse?> PluginHandler(string method, PluginRequest request, CancellationToken aborted);
 
 /// <summary>
-/// Serves the plugin protocol of Docker Engines on a Unix socket: HTTP requests with the method in the path, and JSON. The engine repeats
-/// requests for about 15 seconds if nobody listens.
+/// Serves Docker's plugin protocol on a Unix socket: JSON over HTTP, with the method name in the path. The engine retries for about 15
+/// seconds if nothing is listening.
 /// </summary>
 internal sealed class PluginServer : IAsyncDisposable
 {
@@ -30,10 +30,10 @@ internal sealed class PluginServer : IAsyncDisposable
 
     private PluginServer(WebApplication app) => _app = app;
 
-    /// <summary>Starts the server. Creates the directory of the socket, and replaces an old socket.</summary>
-    /// <param name="socket">The path of the socket.</param>
-    /// <param name="handler">Handles the requests. Calls can overlap.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <summary>Starts the server, creating the socket directory and replacing any existing socket.</summary>
+    /// <param name="socket">The socket path.</param>
+    /// <param name="handler">The request handler, which may be called concurrently.</param>
+    /// <param name="cancellationToken">Cancels startup.</param>
     /// <exception cref="IOException">The socket cannot be created.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot create the socket.</exception>
     /// <exception cref="SocketException">The socket cannot be created.</exception>
@@ -98,7 +98,7 @@ internal sealed class PluginServer : IAsyncDisposable
         await context.Response.Body.WriteAsync(body, context.RequestAborted);
     }
 
-    // Only the owner can connect. Linux creates the file with the permissions of the socket.
+    // Restrict access to the owner before binding. On Linux, the socket file inherits the socket's permissions.
     private static Socket Bind(EndPoint endPoint)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

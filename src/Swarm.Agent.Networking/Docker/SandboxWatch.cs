@@ -6,8 +6,8 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Waits until the engine has created the network namespace of a container. The engine requests the links before that, and sends no message
-/// later. Thread-safe.
+/// Polls for a container's network namespace. The engine requests links before creating the namespace and sends no notification afterward.
+/// Thread-safe.
 /// </summary>
 internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
 {
@@ -19,7 +19,7 @@ internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _waits = [];
 
-    /// <summary>Gets whether a file is a network namespace. Engines create an empty file first.</summary>
+    /// <summary>Determines whether a file is a network namespace rather than the empty placeholder that the engine creates first.</summary>
     public static bool IsNamespace(string file)
     {
         if (!File.Exists(file))
@@ -38,7 +38,7 @@ internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
         }
     }
 
-    /// <summary>Calls a function as soon as the namespace exists. The wait ends when <paramref name="isNeeded"/> returns false.</summary>
+    /// <summary>Invokes a callback once the namespace exists. Polling stops if <paramref name="isNeeded"/> returns false.</summary>
     public void Wait(string file, Func<bool> isNeeded, Func<CancellationToken, Task> created)
     {
         lock (_lock)
@@ -79,7 +79,7 @@ internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or TaskControllerException)
         {
-            // The program ends, or the container has ended.
+            // The process is shutting down, or the container has exited.
         }
     }
 }

@@ -3,28 +3,26 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>
-/// Options for networks that span this node and Docker Engines in swarm mode. The node then takes part in the gossip protocol of the engines.
-/// </summary>
+/// <summary>Options for sharing networks with Docker Engines in swarm mode by participating in their gossip protocol.</summary>
 public sealed class DockerGossipOptions
 {
     /// <summary>
-    /// Whether the node takes part. All nodes of this project that run tasks in the same networks as Docker Engines need it. Default: false.
-    /// Then the scheduler keeps the tasks of a network on one kind of worker.
+    /// Whether the node participates in Docker's gossip protocol. Enable it on every node whose tasks share a network with Docker Engine
+    /// workers. The default is false, in which case the scheduler keeps each network's tasks on one kind of worker.
     /// </summary>
     public bool IsEnabled { get; set; }
 
-    /// <summary>The port for UDP and TCP. Docker Engines always use 7946. Range: 1 to 65,535. Default: 7946.</summary>
+    /// <summary>The UDP and TCP port, from 1 to 65,535. The default is 7946, which Docker Engine always uses.</summary>
     public int Port { get; set; } = DockerWorkers.GossipPort;
 
     /// <summary>
-    /// The maximum number of connections from other members at the same time. More are closed, and the others try again. Minimum: 1. Default:
-    /// 32.
+    /// The maximum number of concurrent inbound connections. Excess connections are closed, and peers retry. Must be at least 1. The
+    /// default is 32.
     /// </summary>
     public int MaxConnections { get; set; } = 32;
 
-    /// <summary>Checks the values.</summary>
-    /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {
         if (Port is < 1 or > ushort.MaxValue)

@@ -11,14 +11,14 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Translates between the messages of managers and the tables of Docker Engines. Thread-safe.</summary>
+/// <summary>Translates between manager messages and Docker's gossip tables. Thread-safe.</summary>
 internal static class DockerTables
 {
-    /// <summary>The first part of the ids of Docker Engines. The address of the host follows.</summary>
+    /// <summary>The prefix of a Docker Engine's host ID, followed by its IP address.</summary>
     public const string HostIdPrefix = "docker-engine-";
 
-    /// <summary>Creates the entries for the tasks and balancers of this node.</summary>
-    /// <param name="member">The name of this node in the gossip protocol. The keys depend on it, so that no other member has them.</param>
+    /// <summary>Creates the table entries for this node's tasks and load balancers.</summary>
+    /// <param name="member">This node's gossip name, which is hashed into the keys to make them unique.</param>
     public static IReadOnlyList<GossipEntry> ToEntries(string member, LocalContent content)
     {
         var services = content.Services.ToDictionary(static s => s.Id, StringComparer.Ordinal);
@@ -42,8 +42,8 @@ internal static class DockerTables
                 string address = attachment.Addresses.FirstOrDefault(static a => !a.Contains(':')) ?? attachment.Addresses[0];
                 AddPeer(entries, networkId, key, address, content.Address);
 
-                // Docker Engines send connections to a task as soon as they know its names. Without its service, they would use it like a
-                // container of a user.
+                // Docker routes traffic to a task as soon as it has this record, so wait until the task is up. Also wait for its service,
+                // or Docker would treat it as a user-started container.
                 NetworkService? service = services.GetValueOrDefault(task.ServiceId);
                 if (
                     task.State is not (NetworkTask.Types.State.Starting or NetworkTask.Types.State.Unreachable)
@@ -62,9 +62,9 @@ internal static class DockerTables
         return entries;
     }
 
-    /// <summary>Creates the hosts and tasks for the containers of Docker Engines.</summary>
-    /// <param name="entries">The entries of other members.</param>
-    /// <param name="content">The content that managers sent. Nodes and tasks in it are left out.</param>
+    /// <summary>Converts Docker's table entries to hosts and tasks.</summary>
+    /// <param name="entries">The entries received from other members.</param>
+    /// <param name="content">The state received from the managers. Nodes and tasks that it already covers are skipped.</param>
     public static IReadOnlyList<NetworkChange> ToItems(IEnumerable<GossipEntry> entries, LocalContent content)
     {
         HashSet<IPAddress> known =
@@ -109,7 +109,7 @@ internal static class DockerTables
             }
             else
             {
-                // The balancer of the engine, or a container whose names have not arrived yet.
+                // Either the engine's load balancer or a container whose endpoint record has not arrived yet.
                 host.Balancers.Add(addresses);
             }
         }
@@ -119,7 +119,7 @@ internal static class DockerTables
 
     public static string GetId(NetworkChange item) => item.Host?.Id ?? item.Task.Id;
 
-    /// <summary>Gets whether an item was created by <see cref="ToItems"/>, and not by a manager.</summary>
+    /// <summary>Determines whether an item came from <see cref="ToItems"/> rather than from a manager.</summary>
     public static bool IsEngine(NetworkChange item) =>
         (item.Host?.Id ?? item.Task?.NodeId)?.StartsWith(HostIdPrefix, StringComparison.Ordinal) == true;
 
@@ -152,8 +152,8 @@ internal static class DockerTables
                 ?.Addresses.Select(NetworkObjects.ParseAddress)
                 .FirstOrDefault(a => a?.AddressFamily == address.AddressFamily),
 
-            // As Docker Engines do, only the network for published ports has the ports. The engines identify the balancer of a service by
-            // all its ports, so the list must be the same as for their own tasks.
+            // Like Docker, list ports only on the ingress network. Docker identifies a service's load balancer by its full port list, so
+            // the list must match Docker's exactly.
             Ports = service is not null && network.Network.IsIngress() ? [.. service.Ports.Select(ToPort)] : [],
             ServiceAliases = virtualAddresses is null ? [] : [.. virtualAddresses.Aliases],
             Aliases = [.. aliases.Distinct(StringComparer.Ordinal).Where(a => a != task.Name)],
@@ -161,7 +161,7 @@ internal static class DockerTables
         };
     }
 
-    // Docker Engines use the same numbers for protocols as the managers.
+    // Docker and the managers use the same protocol enum values.
     private static PortValue ToPort(PublishedServicePort port) =>
         new()
         {
@@ -186,7 +186,7 @@ internal static class DockerTables
         }
     }
 
-    // Docker Engines use 64 hexadecimal digits.
+    // Match Docker's key format of 64 hex digits.
     private static string CreateKey(string member, string networkId, string id) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{member}/{networkId}/{id}")));
 }

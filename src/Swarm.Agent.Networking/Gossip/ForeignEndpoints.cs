@@ -11,17 +11,14 @@ using Swarm.Networking;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>
-/// Connects the networks of the node with Docker Engines: the engines learn the tasks of this node, and this node learns the containers of the
-/// engines. Thread-safe.
-/// </summary>
-/// <remarks>The containers have the same form as the tasks that managers send, so the node can use them in the same way.</remarks>
+/// <summary>Exchanges endpoints with Docker Engines, advertising this node's tasks and discovering their containers. Thread-safe.</summary>
+/// <remarks>Discovered containers are represented as tasks, so the node handles them like those sent by the managers.</remarks>
 internal sealed class ForeignEndpoints : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long it can take until all endpoints are known after a start.</summary>
+    /// <summary>The time allowed for discovering all endpoints after startup.</summary>
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
 
     private readonly DockerGossipOptions _options;
@@ -61,7 +58,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     {
         Closed,
 
-        /// <summary>The port could not be opened. This was logged once.</summary>
+        /// <summary>The port could not be opened, and the failure has already been logged.</summary>
         Failed,
 
         /// <summary>The port is open, but some endpoints may still be unknown.</summary>
@@ -69,12 +66,12 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         Settled,
     }
 
-    /// <summary>Creates the exchange, if the options enable it. It uses the network namespace of the calling thread.</summary>
-    /// <param name="directory">The directory for the name of the node.</param>
-    /// <param name="changed">Called after <see cref="GetItems"/> has changed, on any thread. It must return quickly.</param>
-    /// <param name="mailboxes">Creates the mailbox. Also provides the clock.</param>
+    /// <summary>Creates an instance in the calling thread's network namespace, if gossip is enabled.</summary>
+    /// <param name="directory">The directory where the node's gossip name is stored.</param>
+    /// <param name="changed">Called on an arbitrary thread when the result of <see cref="GetItems"/> changes. Must not block.</param>
+    /// <param name="mailboxes">Provides the mailbox and the clock.</param>
     /// <param name="loggers">Creates the logger.</param>
-    /// <returns>The exchange. Null if the node does not take part.</returns>
+    /// <returns>The instance, or null if gossip is disabled.</returns>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static ForeignEndpoints? Create(
         DockerGossipOptions options,
@@ -90,12 +87,12 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
             : null;
     }
 
-    /// <summary>Sets the network keys. The exchange starts with the first keys.</summary>
-    /// <param name="keys">All keys of the cluster, of all subsystems.</param>
+    /// <summary>Sets the network encryption keys. Gossip does not start until keys are available.</summary>
+    /// <param name="keys">The cluster's keys for all subsystems.</param>
     public void SetKeys(IReadOnlyList<EncryptionKey> keys) =>
         Post(e =>
         {
-            // The second oldest key encrypts. So all members have a new key before the first member uses it.
+            // Encrypt with the second-oldest key, so that a new key reaches every member before it is used.
             List<EncryptionKey> sorted =
             [
                 .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Gossip && k.Key.Length is 16 or 24 or 32)
@@ -115,7 +112,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
             e.Update();
         });
 
-    /// <summary>Sets the addresses of the managers. They introduce this node to Docker Engines.</summary>
+    /// <summary>Sets the manager addresses through which this node discovers Docker Engines.</summary>
     /// <param name="addresses">The addresses, as HOST:PORT. Host names are ignored.</param>
     public void SetManagers(IReadOnlyList<string> addresses) =>
         Post(e =>
@@ -132,13 +129,13 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         });
 
     /// <summary>
-    /// Reads the tasks of this node and everything that describes them. The first content must contain the complete state, because Docker
-    /// Engines keep the endpoints of a node while its program restarts. Call it after each change. Calls in quick succession share one read.
+    /// Schedules a read of the node's tasks and related state. Call it after every change; rapid calls are coalesced. The first snapshot
+    /// must be complete, because it replaces the endpoints that Docker retained across a restart.
     /// </summary>
-    /// <param name="getContent">Gets the latest content. Null while it is not known. Can be called on any thread.</param>
+    /// <param name="getContent">Returns the latest snapshot, or null if none is available yet. May be called on any thread.</param>
     public void ReadContent(Func<LocalContent?> getContent)
     {
-        // The content can be large. If many tasks stop at the same time, it must not be copied for each of them.
+        // The snapshot can be large, so avoid copying it per task when many stop together.
         if (Interlocked.Exchange(ref _isContentRequested, 1) == 0)
         {
             Post(e =>
@@ -152,14 +149,16 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the hosts and containers of Docker Engines, in the networks of the last <see cref="ReadContent"/>.</summary>
-    /// <returns>Items of the kinds <see cref="NetworkHost"/> and <see cref="NetworkTask"/>, without duplicates.</returns>
+    /// <summary>Gets the Docker hosts and containers on the networks from the last <see cref="ReadContent"/> call.</summary>
+    /// <returns>Distinct <see cref="NetworkHost"/> and <see cref="NetworkTask"/> items.</returns>
     public IReadOnlyList<NetworkChange> GetItems() => _items;
 
-    /// <summary>Leaves the group and forgets everything, because the node has left its cluster. Starts again with the next keys and content.</summary>
+    /// <summary>
+    /// Leaves the gossip group and clears all state when the node leaves its cluster. Gossip resumes when new keys and content arrive.
+    /// </summary>
     public void Clear()
     {
-        // The next content must be read after this step.
+        // Don't let the next read be coalesced with one queued before this reset.
         Interlocked.Exchange(ref _isContentRequested, 0);
         Post(static e =>
         {
@@ -176,7 +175,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         {
             _isDisposed = true;
 
-            // If tasks continue without the program, the engines must keep their endpoints.
+            // Don't leave the group if tasks will outlive this process, because Docker must keep their endpoints.
             Close(isLeaving: _content is { Tasks.Count: 0 });
             return true;
         });
@@ -247,7 +246,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     {
         if (!_closing.IsCompleted)
         {
-            // The port is still open.
+            // The previous transport still holds the port.
             _retry.Change(TimeSpan.FromMilliseconds(100), Timeout.InfiniteTimeSpan);
             return false;
         }
@@ -283,7 +282,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     {
         if (output is GossipOutput.NetworkChanged && !_isUpdatePending)
         {
-            // Several networks can change at the same time.
+            // Coalesce changes to multiple networks into one update.
             _isUpdatePending = true;
             Post(static e =>
             {
@@ -313,7 +312,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         );
         if (_phase == Phase.Settling)
         {
-            // Connections to containers that were known before the start continue.
+            // Keep containers known from before startup, so that their connections aren't interrupted.
             HashSet<string> current = [.. items.Select(DockerTables.GetId)];
             items = [.. items, .. _items.Where(i => !current.Contains(DockerTables.GetId(i)))];
         }
@@ -336,7 +335,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         _phase = Phase.Closed;
         if (isLeaving)
         {
-            // The others do not accept the name again.
+            // Peers won't accept this name again.
             _name.Delete();
             transport.Machine.Leave(transport.Now);
             transport.Execute();

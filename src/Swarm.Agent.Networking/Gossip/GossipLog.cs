@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The log messages about the exchange with Docker Engines. Event ids and names do not change.</summary>
+/// <summary>Log messages for Docker gossip. Event IDs and names are stable.</summary>
 internal static partial class GossipLog
 {
     [LoggerMessage(

@@ -5,10 +5,9 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The name of the node for Docker Engines. It is kept in a file: as long as the name stays the same, the engines keep the endpoints of this node
-/// while its program restarts. Not thread-safe.
+/// The node's gossip name, persisted to a file so that Docker Engines keep the node's endpoints across restarts. Not thread-safe.
 /// </summary>
-/// <param name="directory">The directory for the file. It is created if it does not exist.</param>
+/// <param name="directory">The directory for the file, which is created if necessary.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class GossipName(string directory, ILogger logger)
 {
@@ -19,10 +18,10 @@ internal sealed class GossipName(string directory, ILogger logger)
     /// <summary>Gets the name: 12 hexadecimal digits.</summary>
     public string Get() => _name ??= Load() ?? Create();
 
-    /// <summary>Replaces the name, because another member has it.</summary>
+    /// <summary>Generates a new name after a conflict with another member.</summary>
     public void Replace() => _name = Create();
 
-    /// <summary>Deletes the name after the node has left: it cannot be used again.</summary>
+    /// <summary>Deletes the name, which cannot be reused after the node leaves.</summary>
     public void Delete()
     {
         _name = null;

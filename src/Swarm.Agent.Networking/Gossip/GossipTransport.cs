@@ -9,8 +9,8 @@ using Swarm.Networking;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Runs a <see cref="GossipMachine"/> with real sockets: encrypts, sends, receives, decrypts. Use it only in its mailbox, except the constructor
-/// and <see cref="DisposeAsync"/>.
+/// Provides socket I/O and encryption for a <see cref="GossipMachine"/>. Except for the constructor and <see cref="DisposeAsync"/>, members
+/// must be called on its mailbox.
 /// </summary>
 internal sealed class GossipTransport : IAsyncDisposable
 {
@@ -37,13 +37,13 @@ internal sealed class GossipTransport : IAsyncDisposable
     private int _waitingPackets;
     private int _connections;
 
-    /// <summary>Opens the ports. Start the machine to join.</summary>
-    /// <param name="options">The port and the limits.</param>
-    /// <param name="mailbox">Runs the machine.</param>
-    /// <param name="member">The state machine of the member.</param>
-    /// <param name="cipher">The keys. This object disposes it.</param>
-    /// <param name="report">Receives the outputs that need no sockets, in the mailbox.</param>
-    /// <param name="machine">The namespace of the sockets. The caller disposes it. Null: the namespace of the calling thread.</param>
+    /// <summary>Opens the ports. Start the state machine to join the group.</summary>
+    /// <param name="options">The port and connection limit.</param>
+    /// <param name="mailbox">The mailbox that runs the state machine.</param>
+    /// <param name="member">The gossip state machine.</param>
+    /// <param name="cipher">The cipher, which this instance takes ownership of.</param>
+    /// <param name="report">Called on the mailbox for outputs that involve no socket I/O.</param>
+    /// <param name="machine">The network namespace for the sockets, or null for the calling thread's. The caller retains ownership.</param>
     /// <exception cref="SocketException">A port is in use.</exception>
     public GossipTransport(
         DockerGossipOptions options,
@@ -69,13 +69,13 @@ internal sealed class GossipTransport : IAsyncDisposable
         _accepting = Task.Run(AcceptAsync);
     }
 
-    /// <summary>The machine. Use it only in the mailbox, and call <see cref="Execute"/> afterwards.</summary>
+    /// <summary>The state machine. Use it only on the mailbox, and call <see cref="Execute"/> afterward.</summary>
     public GossipMachine Machine { get; }
 
-    /// <summary>The time for the machine. It does not depend on changes of the system clock.</summary>
+    /// <summary>The monotonic time to pass to the state machine.</summary>
     public DateTimeOffset Now => _start + _mailbox.Time.GetElapsedTime(_startStamp);
 
-    /// <summary>Runs work with the machine in the mailbox, and executes the outputs.</summary>
+    /// <summary>Runs a state machine operation on the mailbox and executes the resulting outputs.</summary>
     public Task<T> RunAsync<T>(Func<GossipMachine, T> work) =>
         _mailbox.InvokeAsync(() =>
         {
@@ -84,14 +84,14 @@ internal sealed class GossipTransport : IAsyncDisposable
             return result;
         });
 
-    /// <summary>Replaces the keys. This object disposes the cipher.</summary>
+    /// <summary>Replaces the cipher, taking ownership of the new one.</summary>
     public void SetCipher(GossipCipher cipher)
     {
         _cipher.Dispose();
         _cipher = cipher;
     }
 
-    /// <summary>Executes the outputs of the machine. Call this after each direct call of the machine.</summary>
+    /// <summary>Executes pending outputs. Call this after every direct call to the state machine.</summary>
     public void Execute()
     {
         foreach (GossipOutput output in Machine.TakeOutputs())
@@ -183,7 +183,7 @@ internal sealed class GossipTransport : IAsyncDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The protocol expects lost packets. A member that cannot be reached is noticed by its missing responses.
+            // The protocol tolerates packet loss, and probes detect unreachable members.
         }
     }
 
@@ -272,7 +272,7 @@ internal sealed class GossipTransport : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
-            // The other member tries again, or compares its state with another member.
+            // The peer will retry or sync with another member.
         }
         finally
         {
@@ -309,7 +309,7 @@ internal sealed class GossipTransport : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
-            // The machine learns it below.
+            // The failure is reported to the state machine below.
         }
 
         Post(() =>
@@ -338,7 +338,7 @@ internal sealed class GossipTransport : IAsyncDisposable
             return null;
         }
 
-        // The sender can claim any length. So the memory grows with the received data.
+        // The length is untrusted, so allocate only as data arrives.
         using var content = new MemoryStream();
         byte[] buffer = new byte[Math.Min(length, 64 * 1024)];
         while (content.Length < length)

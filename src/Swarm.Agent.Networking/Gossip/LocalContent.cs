@@ -4,12 +4,12 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The content of the node's networks, as managers sent it. Immutable: do not change the messages later.</summary>
-/// <param name="Address">The address of this node for traffic between tasks.</param>
-/// <param name="Networks">The overlay networks of this node.</param>
-/// <param name="Tasks">The tasks of this node.</param>
-/// <param name="Services">The services of these networks.</param>
-/// <param name="Hosts">The other nodes that managers sent. Their tasks are not received from Docker Engines again.</param>
+/// <summary>An immutable snapshot of the network state received from the managers. Do not modify the messages it holds.</summary>
+/// <param name="Address">This node's data path address.</param>
+/// <param name="Networks">This node's overlay networks.</param>
+/// <param name="Tasks">This node's tasks.</param>
+/// <param name="Services">The services on those networks.</param>
+/// <param name="Hosts">The other nodes reported by the managers. Gossip about their tasks is ignored.</param>
 internal sealed record LocalContent(
     IPAddress Address,
     IReadOnlyCollection<NodeNetwork> Networks,
@@ -19,15 +19,15 @@ internal sealed record LocalContent(
 )
 {
     /// <summary>
-    /// What an earlier run of the program knew about Docker Engines. Used in the first call, until the engines have sent their endpoints.
-    /// Default: nothing.
+    /// The Docker hosts and containers known to the previous run, if any. Read from the first snapshot only, and used until the engines
+    /// send their endpoints.
     /// </summary>
     public IReadOnlyList<NetworkChange> Engines { get; init; } = [];
 
     /// <summary>
-    /// Adds services that were removed, but whose tasks have not stopped. Docker Engines need the same description of a task until the end.
+    /// Carries over removed services whose tasks are still running, because Docker needs a task's record to stay consistent until it stops.
     /// </summary>
-    /// <param name="before">The content before, or null.</param>
+    /// <param name="before">The previous snapshot, or null.</param>
     public LocalContent WithRemovedServices(LocalContent? before)
     {
         HashSet<string> missing = [.. Tasks.Select(static t => t.ServiceId)];

@@ -6,27 +6,29 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Counts the clients that the balancers of this node send to services that scale. Measurements must not overlap.</summary>
-/// <param name="state">The state of the node.</param>
-/// <param name="worker">Changes the kernel.</param>
-/// <param name="networking">Reads the kernel.</param>
+/// <summary>
+/// Measures client traffic to autoscaled services through this node's load balancers. Measurements must not run concurrently.
+/// </summary>
+/// <param name="state">The node's networking state.</param>
+/// <param name="worker">Applies changes to the kernel.</param>
+/// <param name="networking">Reads connection counts from the kernel.</param>
 internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, HostNetworking networking, TimeProvider time)
 {
-    // A client that waits is invisible until it repeats its first packet. TCP doubles this pause up to 64 s.
+    // A waiting client is visible only when it retransmits its SYN, and TCP backs off for up to 64 s.
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(70);
 
-    // The services whose last client had to wait, with the time.
+    // Services whose most recent client had to wait, and when it was seen.
     private Dictionary<string, long> _waiting = new(StringComparer.Ordinal);
 
-    // The closed services that the kernel has. Null if they are not known.
+    // The services that the kernel has closed to new clients, or null if unknown.
     private HashSet<string>? _closed;
 
-    /// <summary>Sets what is called when a client begins to wait.</summary>
+    /// <summary>Sets the callback to invoke when a client starts waiting.</summary>
     public void WatchClients(Action onClientWaiting) => networking.Clients.OnWaiting = onClientWaiting;
 
-    /// <summary>Closes and opens services, and then counts their clients.</summary>
-    /// <returns>The clients by service id.</returns>
-    /// <exception cref="UncountedClientsException">The numbers are not known.</exception>
+    /// <summary>Updates which services are closed to new clients, then measures their traffic.</summary>
+    /// <returns>The traffic, keyed by service ID.</returns>
+    /// <exception cref="UncountedClientsException">The clients could not be counted.</exception>
     public async Task<Dictionary<string, ServiceTraffic>> MeasureAsync(
         IReadOnlyList<ScaledService> services,
         CancellationToken cancellationToken
@@ -38,7 +40,7 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            // The kernel still drops the packets of waiting clients.
+            // Report waiting clients anyway, because the kernel is still dropping their packets.
             throw new UncountedClientsException(
                 [.. Describe(services, []).Where(static s => s.Value.IsClientWaiting).Select(static s => s.Key)],
                 e
@@ -64,7 +66,7 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
             _closed = null;
             NetworkingReport report = await worker.ApplyAsync().WaitAsync(cancellationToken);
 
-            // Other errors, such as a port that another program uses, do not change which clients wait.
+            // Other errors, such as port conflicts, don't affect which clients are held back.
             _closed = report.Failures.FirstOrDefault(static f => f is FirewallException or not IOException) is { } failure
                 ? throw new IOException(failure.Message, failure)
                 : closed;
@@ -91,11 +93,11 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
             {
                 OpenConnections = (ulong)open[s.ServiceId].Sum(static count => count.Value),
 
-                // The name of a task ends with its id.
+                // A task's name ends with its ID.
                 BusyTaskIds = { open[s.ServiceId].Select(static count => count.Key.Backend.Split('.')[^1]) },
                 WasUsed = noticed.ContainsKey(s.ServiceId) || _waiting.ContainsKey(s.ServiceId),
 
-                // A node that cannot notice clients must assume one. So the service keeps a task.
+                // If the node can't detect clients, assume one is waiting so that the service doesn't scale to zero.
                 IsClientWaiting = noticed.GetValueOrDefault(s.ServiceId) || (s.ScalesToZero && !networking.Clients.IsComplete),
             },
             StringComparer.Ordinal

@@ -7,17 +7,17 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The networks that another node left in the kernel, for example a node with another state directory. On a machine, only one node at a time
-/// can use a range of uplinks, and <see cref="HostSupport"/> locks it. So everything with an address of the range belongs to the node that
-/// has the lock, except the networks of nodes that still run. Not thread-safe.
+/// Cleans up networks left in the kernel by another node, such as one with a different state directory. <see cref="HostSupport"/> locks an
+/// uplink range for one node per machine, so the lock holder may reclaim anything in that range unless its owner is still running. Not
+/// thread-safe.
 /// </summary>
 internal sealed class FormerNetworks
 {
-    // A socket belongs to the network namespace in which it was created.
+    // The sockets are created up front because they stay in the network namespace they were created in.
     private (string Owner, Socket Name, HostNetworking[] Families)[] _found;
 
-    /// <summary>Finds the networks, in the network namespace of this thread. Does not change them.</summary>
-    /// <param name="owner">The owner of the objects of this node.</param>
+    /// <summary>Finds leftover networks in the calling thread's network namespace, without modifying them.</summary>
+    /// <param name="owner">The owner name that tags this node's kernel objects.</param>
     /// <param name="uplinks">The range that this node has locked.</param>
     public FormerNetworks(string owner, IPNetwork uplinks)
     {
@@ -30,13 +30,13 @@ internal sealed class FormerNetworks
     }
 
     /// <summary>
-    /// Finds the owners of the uplinks with addresses of a range. The name of an uplink starts with its owner. Only the names count that nodes
-    /// select themselves, because other programs also use names with a hyphen, such as Docker for its bridges.
+    /// Finds the owners of the uplinks in an address range, based on the link name prefix. Only auto-generated owner names match, because
+    /// other software also uses hyphenated names, as Docker does for bridges.
     /// </summary>
-    /// <param name="owner">The owner to leave out.</param>
-    /// <param name="uplinks">The range.</param>
-    /// <param name="links">The links of the machine.</param>
-    /// <param name="addresses">The addresses of the machine.</param>
+    /// <param name="owner">The owner to exclude.</param>
+    /// <param name="uplinks">The uplink address range.</param>
+    /// <param name="links">The host's links.</param>
+    /// <param name="addresses">The host's addresses.</param>
     public static IReadOnlyList<string> FindOwners(
         string owner,
         IPNetwork uplinks,
@@ -55,8 +55,8 @@ internal sealed class FormerNetworks
         ];
 
     /// <summary>
-    /// Removes the networks of nodes that do not run. Call it before the first network of this node is created, because both have the same
-    /// addresses. Later calls do nothing.
+    /// Removes the networks of nodes that are no longer running. Call it before creating this node's first network to avoid address
+    /// conflicts. Later calls do nothing.
     /// </summary>
     /// <returns>The owners of the removed networks.</returns>
     public IReadOnlyList<string> Clear()
@@ -72,7 +72,7 @@ internal sealed class FormerNetworks
                 continue;
             }
 
-            // The rules for the tunnels have the address family of the hosts.
+            // Tunnel rules depend on the host's address family, so clear both IPv4 and IPv6.
             families[0].Clear(new HostNetworks(IPAddress.Loopback, []) { Owner = owner });
             families[1].Clear(new HostNetworks(IPAddress.IPv6Loopback, []) { Owner = owner });
             var namespaces = new TaskNamespaces(owner);

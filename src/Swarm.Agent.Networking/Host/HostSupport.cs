@@ -6,9 +6,7 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>
-/// Checks whether tasks of the machine can join networks. The machine is the network namespace of the thread that creates the object.
-/// </summary>
+/// <summary>Checks whether the host supports cluster networking. The creating thread's network namespace is treated as the host.</summary>
 internal sealed class HostSupport : IDisposable
 {
     private const int NotPermitted = 1;
@@ -22,19 +20,19 @@ internal sealed class HostSupport : IDisposable
         _names = names;
     }
 
-    /// <summary>Changes the kernel. Null if the machine does not support networks.</summary>
+    /// <summary>Configures kernel networking, or is null on an unsupported host.</summary>
     public HostNetworking? Networking { get; }
 
-    /// <summary>The networks that another node left in the kernel. Null if the machine does not support networks.</summary>
+    /// <summary>The networks left behind by other nodes, or null on an unsupported host.</summary>
     public FormerNetworks? Former { get; }
 
-    /// <summary>The missing part, and how to add it, in one line. Empty if the machine supports networks.</summary>
+    /// <summary>A one-line description of the missing prerequisite and its fix, or empty if the host is supported.</summary>
     public string Problem { get; }
 
-    /// <summary>Checks the machine. Does not change it, but can load kernel modules.</summary>
-    /// <param name="options">The options for the kernel.</param>
-    /// <param name="owner">The owner of the node's objects in the kernel.</param>
-    /// <param name="uplinks">The addresses for the links of the networks. Only one node on the machine can use them.</param>
+    /// <summary>Checks the host without changing its configuration, although kernel modules may be loaded.</summary>
+    /// <param name="options">The kernel networking options.</param>
+    /// <param name="owner">The owner name that tags the node's kernel objects.</param>
+    /// <param name="uplinks">The uplink address range, which only one node per machine can use.</param>
     public static HostSupport Find(HostNetworkingOptions options, string owner, IPNetwork uplinks)
     {
         if (!OperatingSystem.IsLinux())
@@ -51,7 +49,7 @@ internal sealed class HostSupport : IDisposable
             return Missing(Explain(e, Environment.IsPrivilegedProcess));
         }
 
-        // While a node runs, no other node removes its networks, even if that node has the range.
+        // Hold our owner name so that no other node removes our networks while we run, even if it holds the range.
         Socket own = CreateName();
         _ = TryHold(own, owner);
         Socket range = CreateName();
@@ -77,11 +75,12 @@ internal sealed class HostSupport : IDisposable
         }
     }
 
-    /// <summary>Creates a socket for <see cref="TryHold"/>, in the network namespace of this thread.</summary>
+    /// <summary>Creates a socket for <see cref="TryHold"/> in the calling thread's network namespace.</summary>
     internal static Socket CreateName() => new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
 
     /// <summary>
-    /// Holds a name until the socket is disposed. The kernel also releases it when the program ends. Each network namespace has its own names.
+    /// Takes a named lock by binding an abstract socket. The lock is scoped to the network namespace and is released when the socket is
+    /// disposed or the process exits.
     /// </summary>
     /// <returns>False if another node holds the name.</returns>
     internal static bool TryHold(Socket socket, string name)
@@ -97,9 +96,9 @@ internal sealed class HostSupport : IDisposable
         }
     }
 
-    /// <summary>Gets the missing part of the machine, and how to add it.</summary>
-    /// <param name="error">The error of the kernel for a new namespace or a new tunnel.</param>
-    /// <param name="isRoot">Whether the program runs as root.</param>
+    /// <summary>Describes the missing prerequisite and how to fix it.</summary>
+    /// <param name="error">The kernel error from creating a namespace or tunnel.</param>
+    /// <param name="isRoot">Whether the process is running as root.</param>
     internal static string Explain(NetlinkException error, bool isRoot)
     {
         if (!isRoot)
@@ -115,7 +114,9 @@ internal sealed class HostSupport : IDisposable
         return $"the kernel has no network namespaces or no VXLAN ({error.Message}). On most systems, 'modprobe vxlan' enables it.";
     }
 
-    /// <summary>Allows another node on this machine to connect tasks. The owner of <see cref="Networking"/> disposes it before.</summary>
+    /// <summary>
+    /// Releases the locks so that another node on this machine can use networking. The caller must dispose <see cref="Networking"/> first.
+    /// </summary>
     public void Dispose() => Array.ForEach(_names, static n => n.Dispose());
 
     private static HostSupport Missing(string problem, params Socket[] names) => new(null, null, problem, names);

@@ -7,8 +7,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Applies the desired state to the kernel on its own thread, one call at a time. All requests that arrive during a call share the next
-/// call. Also repairs changes by other programs. Thread-safe.
+/// Applies the desired state to the kernel on a dedicated thread, and repairs external changes. Requests that arrive during a pass are
+/// coalesced into the next one. Thread-safe.
 /// </summary>
 internal sealed class KernelWorker : IAsyncDisposable
 {
@@ -28,12 +28,12 @@ internal sealed class KernelWorker : IAsyncDisposable
     private HostNetworks? _applied;
     private Task? _repair;
 
-    /// <summary>Creates the worker. It starts with the first request.</summary>
-    /// <param name="networking">Changes the kernel. The worker disposes it.</param>
-    /// <param name="getDesired">Gets the desired state. Null: the kernel must not change now.</param>
+    /// <summary>Creates the worker, which starts on the first request.</summary>
+    /// <param name="networking">Configures kernel networking. The worker takes ownership of it.</param>
+    /// <param name="getDesired">Returns the desired state, or null to leave the kernel unchanged.</param>
     /// <param name="retryDelay">The delay after an unexpected error.</param>
     /// <param name="time">The clock for <paramref name="retryDelay"/>.</param>
-    /// <param name="logger">Receives changes and errors.</param>
+    /// <param name="logger">Logs changes and errors.</param>
     public KernelWorker(HostNetworking networking, Func<HostNetworks?> getDesired, TimeSpan retryDelay, TimeProvider time, ILogger logger)
     {
         _networking = networking;
@@ -43,13 +43,15 @@ internal sealed class KernelWorker : IAsyncDisposable
         _logger = logger;
     }
 
-    /// <summary>Called after each change of the kernel. Must return immediately.</summary>
+    /// <summary>Called after each kernel update. Must not block.</summary>
     public Action OnApplied { get; init; } = static () => { };
 
-    /// <summary>Removes the networks of former nodes, and returns their owners. Called before the first network of this node is created.</summary>
+    /// <summary>
+    /// Removes networks left by previous nodes and returns their owners. Called before this node's first network is created.
+    /// </summary>
     public Func<IReadOnlyList<string>> ClearFormer { get; init; } = static () => [];
 
-    /// <summary>The errors of the last call, in alphabetical order. Empty if the kernel has the desired state.</summary>
+    /// <summary>The errors from the last pass, sorted alphabetically, or empty if the kernel matches the desired state.</summary>
     public IReadOnlyList<string> Failures
     {
         get
@@ -61,11 +63,11 @@ internal sealed class KernelWorker : IAsyncDisposable
         }
     }
 
-    /// <summary>The first of the <see cref="Failures"/> that is not about a published port. Null if there is none.</summary>
+    /// <summary>The first of the <see cref="Failures"/> that does not concern a published port, or null.</summary>
     public string? FirstNetworkFailure { get; private set; }
 
     /// <summary>Applies the desired state.</summary>
-    /// <returns>The report of a call that started after this request. Empty if the kernel did not need to change.</returns>
+    /// <returns>The report from a pass that started after this request. It is empty if no changes were needed.</returns>
     public Task<NetworkingReport> ApplyAsync()
     {
         lock (_gate)
@@ -91,7 +93,7 @@ internal sealed class KernelWorker : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the worker. The kernel keeps its configuration, so connections continue.</summary>
+    /// <summary>Stops the worker, leaving the kernel configuration in place so that connections survive.</summary>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -163,7 +165,7 @@ internal sealed class KernelWorker : IAsyncDisposable
                 _hasNetworks.TrySetResult();
             }
 
-            // After an error, the next request tries again.
+            // Don't cache a partially applied state, so that the next request retries.
             _applied = report.IsComplete ? desired : null;
             NetworksLog.Applied(_logger, report.Changes.Count);
             LogFailures(report);
@@ -172,7 +174,7 @@ internal sealed class KernelWorker : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // An unexpected error must not end the thread. The caller reports it, and the next request tries again.
+            // Keep the thread alive. The caller reports the error, and the next request retries.
             NetworksLog.NotApplied(_logger, e);
             return new NetworkingReport([], [e]);
         }
@@ -199,7 +201,7 @@ internal sealed class KernelWorker : IAsyncDisposable
         {
             try
             {
-                // Each check reads the rules of the machine. Before the node has a network, there is nothing to repair.
+                // Each check reads the host's rules, so don't start until there is a network to repair.
                 await _hasNetworks.Task.WaitAsync(_stop.Token);
                 try
                 {
@@ -220,7 +222,7 @@ internal sealed class KernelWorker : IAsyncDisposable
 
     private void OnRepaired(NetworkingReport report)
     {
-        // The removal of drained tasks is planned. All other changes repair what another program did.
+        // Removing drained tasks is expected. Any other change repairs outside interference.
         HashSet<string> drained = [.. report.RemovedDestinations];
         string[] repaired = [.. report.Changes.Where(c => !drained.Contains(c))];
         if (repaired.Length > 0)
@@ -232,7 +234,7 @@ internal sealed class KernelWorker : IAsyncDisposable
         OnApplied();
     }
 
-    // Each problem is logged once, until it is solved.
+    // Logs each failure only once for as long as it persists.
     private void LogFailures(NetworkingReport report)
     {
         lock (_failures)

@@ -12,7 +12,9 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The networks of a node whose machine supports them. Connects the state, the kernel and the files of the node. Thread-safe.</summary>
+/// <summary>
+/// Implements node networking on a supported host by coordinating the in-memory state, the kernel and the state files. Thread-safe.
+/// </summary>
 internal sealed class MachineNetworks : IAsyncDisposable
 {
     private readonly NodeNetworksOptions _options;
@@ -27,12 +29,12 @@ internal sealed class MachineNetworks : IAsyncDisposable
     private volatile string[] _gossipFailures = [];
     private Task _maintenance = Task.CompletedTask;
 
-    /// <summary>Creates the networks. Does not change the kernel.</summary>
-    /// <param name="options">The options of the node.</param>
-    /// <param name="support">Changes the kernel. This object disposes <see cref="HostSupport.Networking"/>.</param>
-    /// <param name="follower">Reports to the managers which tasks stop.</param>
-    /// <param name="loggers">Creates the loggers of the parts for containers.</param>
-    /// <param name="logger">Receives changes and errors.</param>
+    /// <summary>Initializes a new instance without modifying the kernel.</summary>
+    /// <param name="options">The node's networking options.</param>
+    /// <param name="support">The host's networking support. This instance takes ownership of <see cref="HostSupport.Networking"/>.</param>
+    /// <param name="follower">Reports stopping tasks to the managers.</param>
+    /// <param name="loggers">Creates the loggers for the Docker plugin and gossip.</param>
+    /// <param name="logger">Logs changes and errors.</param>
     public MachineNetworks(
         NodeNetworksOptions options,
         HostSupport support,
@@ -69,41 +71,41 @@ internal sealed class MachineNetworks : IAsyncDisposable
             {
                 InformEngines();
 
-                // The managers do not know yet that an unhealthy container stops.
+                // The managers don't otherwise know yet that an unhealthy container is being stopped.
                 _ = follower.ReportStoppingTasksAsync();
             },
         };
     }
 
-    /// <summary>Connects single tasks.</summary>
+    /// <summary>Connects individual tasks to networks.</summary>
     public TaskConnections Tasks { get; }
 
-    /// <summary>Counts the clients of services that scale.</summary>
+    /// <summary>Measures traffic to autoscaled services.</summary>
     public BalancerTraffic Traffic { get; }
 
-    /// <summary>Tells users which published ports do not work.</summary>
+    /// <summary>Reports ports that could not be published.</summary>
     public UnpublishedPortLabels Ports { get; } = new();
 
-    /// <summary>The ids of the tasks that this node stops now.</summary>
+    /// <summary>The IDs of the tasks that this node is stopping.</summary>
     public IReadOnlyCollection<string> StoppingTasks => _state.StoppingTasks;
 
-    /// <summary>Connects containers.</summary>
+    /// <summary>Connects containers to networks.</summary>
     public ContainerHost Containers { get; }
 
     /// <inheritdoc cref="HostNetworking.CannotEncrypt"/>
     public bool CannotEncrypt => _networking.CannotEncrypt;
 
-    /// <summary>Gets what does not work now, one line for each error.</summary>
+    /// <summary>Gets the current failures, one line each.</summary>
     public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems, .. _gossipFailures];
 
-    /// <summary>Adds the drivers, the published ports that do not work, and the address of the node to a description.</summary>
+    /// <summary>Adds the node's network drivers, failures and address to its description.</summary>
     public void Describe(EngineDescription engine)
     {
         engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
         engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem ? problem : ClientAddresses.Kept;
         engine.Labels.Add(UnpublishedPortLabels.Create(_networking.UnpublishedPorts));
 
-        // The ports have labels of their own.
+        // Port failures are reported in separate labels.
         string? failure = _worker.FirstNetworkFailure ?? _state.Problems.Concat(_gossipFailures).FirstOrDefault();
         if (failure is not null)
         {
@@ -115,15 +117,15 @@ internal sealed class MachineNetworks : IAsyncDisposable
             engine.Labels[DockerWorkers.GossipLabel] = "true";
         }
 
-        // A node that becomes a manager connects to itself, and the managers then see only a loopback address. So the node reports the last
-        // address that worked, as long as the machine has it.
+        // A promoted node connects to itself, so the managers see only a loopback address. Report the last working address for as long as
+        // the host has it.
         if (_state.Address is { } address && !IPAddress.IsLoopback(address) && _records.HasAddress(address))
         {
             engine.Labels[DataPath.AddressLabel] = address.ToString();
         }
     }
 
-    /// <summary>Applies the settings of the cluster for this node.</summary>
+    /// <summary>Applies this node's cluster settings.</summary>
     public async Task ConfigureAsync(Node node, CancellationToken cancellationToken)
     {
         await Task.Run(() => _records.Configure(node), cancellationToken);
@@ -142,16 +144,16 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <summary>Sets the addresses of the managers, as HOST:PORT.</summary>
     public void SetManagers(IReadOnlyList<string> addresses) => _engines?.SetManagers(addresses);
 
-    /// <summary>Forgets the manager of a session that has ended.</summary>
+    /// <summary>Clears the manager connection when its session closes.</summary>
     public void RemoveManager(CallInvoker manager)
     {
         Containers.Manager.Remove(manager);
 
-        // A task that stops does not wait for a manager that is gone.
+        // Wake draining tasks so that they stop waiting for this manager.
         _state.CheckConditions();
     }
 
-    /// <summary>Continues with the tasks of an earlier run. Removes the connections of tasks that the node no longer has.</summary>
+    /// <summary>Restores tasks from the previous run and disconnects those that the node no longer has.</summary>
     public async Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken cancellationToken)
     {
         await _reconciling.WaitAsync(cancellationToken);
@@ -163,8 +165,8 @@ internal sealed class MachineNetworks : IAsyncDisposable
             );
             if (!_state.IsStarted)
             {
-                // Only the first call adds the restored tasks to the state. Later calls only remove unknown tasks. Each other task is
-                // already in the state, or is ending right now and must not be added again.
+                // Add restored tasks on the first call only. After that, each task is either already tracked or shutting down, and must not
+                // be re-added.
                 _state.Start(tasks, await Containers.StartAsync(cancellationToken));
                 _maintenance = Task.Run(MaintainAsync, CancellationToken.None);
             }
@@ -178,7 +180,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         await ApplyAsync(cancellationToken);
     }
 
-    /// <summary>Removes all networks from the machine, because the node has left its cluster.</summary>
+    /// <summary>Removes all networks from the host after the node leaves its cluster.</summary>
     public async Task ClearAsync(CancellationToken cancellationToken)
     {
         _engines?.Clear();
@@ -188,7 +190,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         await Task.Run(_records.Clear, cancellationToken);
     }
 
-    /// <summary>Applies a message of the stream with the content of the networks.</summary>
+    /// <summary>Applies a message from the network state stream.</summary>
     public async Task UpdateAsync(NetworkChanges message, CancellationToken cancellationToken)
     {
         if (_state.Update(message))
@@ -199,7 +201,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops to change the kernel. Tasks that still run keep their connections. Without such tasks, all networks are removed.</summary>
+    /// <summary>Stops updating the kernel. Running tasks stay connected; if there are none, all networks are removed.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_stop.IsCancellationRequested)
@@ -232,11 +234,11 @@ internal sealed class MachineNetworks : IAsyncDisposable
     {
         _state.SetEngines(_engines!.GetItems());
 
-        // The worker logs errors and tries again.
+        // No need to await: the worker logs errors and retries.
         _ = _worker.ApplyAsync();
     }
 
-    // Follows changes of the machine, and saves the content of the networks for the next start.
+    // Periodically picks up host configuration changes and saves the network state for the next run.
     private async Task MaintainAsync()
     {
         using var timer = new PeriodicTimer(_options.RepairInterval, _time);
@@ -250,7 +252,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The program stops.
+            // Shutting down.
         }
     }
 }

@@ -3,9 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>
-/// The log messages about the networks of the node. Event ids and names are public: add new ones, but do not change existing ones.
-/// </summary>
+/// <summary>Log messages for node networking. Event IDs and names are a public contract, so do not change existing ones.</summary>
 internal static partial class NetworksLog
 {
     [LoggerMessage(

@@ -6,8 +6,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The files of the node's networks. With them, tasks have their networks after a restart, also while no manager responds. Only the user of
-/// this program can read them, except the file for tasks. Not thread-safe.
+/// Persists network state so that tasks stay connected after a restart, even if no manager is reachable. All files except
+/// <c>resolv.conf</c> are readable only by their owner. Not thread-safe.
 /// </summary>
 internal sealed class NodeFiles(string directory)
 {
@@ -18,7 +18,7 @@ internal sealed class NodeFiles(string directory)
     /// <summary>The file that tasks see as <c>/etc/resolv.conf</c>.</summary>
     public string ResolvConf { get; } = Path.GetFullPath(Path.Combine(directory, "resolv.conf"));
 
-    /// <summary>Whether the directories exist. False after the node has left its cluster.</summary>
+    /// <summary>Whether the directories exist, which is no longer the case after the node leaves its cluster.</summary>
     public bool IsCreated => Directory.Exists(TasksPath);
 
     private string TasksPath => Path.Combine(directory, "tasks");
@@ -36,7 +36,7 @@ internal sealed class NodeFiles(string directory)
         Directory.CreateDirectory(TasksPath, OwnerOnly | enter);
     }
 
-    /// <summary>Deletes all files. Files of other parts of the node in the same directory stay.</summary>
+    /// <summary>Deletes the state files, leaving other components' files in the directory untouched.</summary>
     public void Clear()
     {
         if (IsCreated)
@@ -48,7 +48,7 @@ internal sealed class NodeFiles(string directory)
         }
     }
 
-    /// <summary>Writes the file for tasks. Does nothing if it already has this text.</summary>
+    /// <summary>Writes the tasks' <c>resolv.conf</c> if its contents have changed.</summary>
     public void SaveResolvConf(string text)
     {
         if (!File.Exists(ResolvConf))
@@ -57,26 +57,26 @@ internal sealed class NodeFiles(string directory)
         }
         else if (File.ReadAllText(ResolvConf) != text)
         {
-            // Tasks have this file mounted. A new file with the same name would not be visible there.
+            // Write in place, because tasks have this file mounted and wouldn't see a replacement.
             File.WriteAllText(ResolvConf, text);
         }
     }
 
-    /// <summary>Reads the settings of the node. Null if there are none.</summary>
+    /// <summary>Loads the node settings, or returns null if none were saved.</summary>
     public Node? LoadNode() => Load(NodePath, Node.Parser);
 
-    /// <summary>Saves the settings of the node.</summary>
+    /// <summary>Saves the node settings.</summary>
     public void SaveNode(Node node) => Write(NodePath, node.ToByteArray(), OwnerOnly);
 
-    /// <summary>Reads the content of the networks. Null if it was not saved.</summary>
+    /// <summary>Loads the network state, or returns null if none was saved.</summary>
     public NetworkChanges? LoadContent() => Load(ContentPath, NetworkChanges.Parser);
 
     public void SaveContent(NetworkChanges content) => Write(ContentPath, content.ToByteArray(), OwnerOnly);
 
-    /// <summary>Deletes the content of the networks.</summary>
+    /// <summary>Deletes the saved network state.</summary>
     public void DeleteContent() => File.Delete(ContentPath);
 
-    /// <summary>Reads the tasks with their own namespaces.</summary>
+    /// <summary>Loads the tasks that have dedicated network namespaces.</summary>
     public IReadOnlyList<ClusterTask> LoadTasks() =>
         [
             .. Directory
@@ -95,17 +95,16 @@ internal sealed class NodeFiles(string directory)
         Write(PathOf(task.Id), saved.ToByteArray(), OwnerOnly);
     }
 
-    /// <summary>Deletes the file of a task. Does nothing if it does not exist.</summary>
+    /// <summary>Deletes a task's file, if it exists.</summary>
     public void DeleteTask(string taskId) => File.Delete(PathOf(taskId));
 
-    // Ids contain only letters and digits. The check prevents that another id leads to a file in another directory.
+    // Validate the ID to prevent path traversal.
     private string PathOf(string taskId) =>
         taskId.Length > 0 && taskId.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
             ? Path.Combine(TasksPath, taskId)
             : throw new IOException($"'{taskId}' is not a valid task id");
 
-    // A file that is damaged or that the disk cannot read is treated like a missing file. So the tasks of the other files keep their connections,
-    // and the managers send the content again.
+    // Treat a corrupt or unreadable file as missing, so that other tasks stay connected. The managers resend the state.
     private static T? Load<T>(string path, MessageParser<T> parser)
         where T : class, IMessage<T>
     {
@@ -137,7 +136,7 @@ internal sealed class NodeFiles(string directory)
             file.Write(bytes);
         }
 
-        // The process can have a mask that removes permissions from new files.
+        // The umask may have removed permissions.
         File.SetUnixFileMode(temporary, mode);
 
         File.Move(temporary, path, overwrite: true);

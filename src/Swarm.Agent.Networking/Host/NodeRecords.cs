@@ -9,13 +9,13 @@ using Swarm.Networking.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Connects the state of the node with the files and settings of its machine. An error of a file is logged, and the node continues. The
-/// methods block for a short time. Thread-safe.
+/// Synchronizes the node's state with its files and the host configuration. File errors are logged and are not fatal. Methods may block
+/// briefly. Thread-safe.
 /// </summary>
-/// <param name="options">The options of the node.</param>
-/// <param name="state">The state of the node.</param>
-/// <param name="namespaces">The namespaces of tasks.</param>
-/// <param name="logger">Receives errors and problems.</param>
+/// <param name="options">The node's networking options.</param>
+/// <param name="state">The node's networking state.</param>
+/// <param name="namespaces">The task network namespaces.</param>
+/// <param name="logger">Logs errors and configuration problems.</param>
 internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, TaskNamespaces namespaces, ILogger logger) : IDisposable
 {
     private const int UnknownMtu = 1500;
@@ -27,18 +27,18 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
 
     public NodeFiles Files { get; } = new(options.StateDirectory);
 
-    /// <summary>Checks whether this machine has an address.</summary>
+    /// <summary>Determines whether the address is assigned to this host.</summary>
     public bool HasAddress(IPAddress address) => _links.Has(address);
 
-    /// <summary>Gets the names of the links of this machine.</summary>
+    /// <summary>Gets the names of the host's links.</summary>
     public IReadOnlySet<string> GetLinks() => _links.GetNames();
 
-    /// <summary>Loads what an earlier run saved, and removes the tasks that the node no longer has.</summary>
-    /// <param name="known">The ids of the tasks that the node has. Null if it does not know them yet. Then all tasks stay.</param>
+    /// <summary>Loads the previous run's state and removes tasks that the node no longer has.</summary>
+    /// <param name="known">The IDs of the node's tasks, or null to keep all tasks because the IDs are not known yet.</param>
     /// <returns>The tasks that still have their namespace. The others get a new namespace when they start.</returns>
     public IReadOnlyList<LocalTask> Restore(HashSet<string>? known)
     {
-        // Each step has its own error handling. A file that cannot be read or deleted must not disconnect the tasks that still run.
+        // Handle errors per step, so that one bad file doesn't disconnect running tasks.
         var tasks = new List<LocalTask>();
         Try(() =>
         {
@@ -53,7 +53,7 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
             }
         });
 
-        // The size of packets depends on the address of the node, so the node must know its address before.
+        // The MTU depends on the node's address, which must be restored first.
         Try(ReadMachine);
         Try(() =>
         {
@@ -75,7 +75,7 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
         return tasks;
     }
 
-    /// <summary>Applies the settings of the cluster for this node, and saves them.</summary>
+    /// <summary>Applies and saves this node's cluster settings.</summary>
     public void Configure(Node node)
     {
         bool isSame = state.Configure(node);
@@ -102,7 +102,7 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
         });
     }
 
-    /// <summary>Deletes the namespace and the file of a task.</summary>
+    /// <summary>Deletes a task's namespace and state file.</summary>
     /// <exception cref="IOException">The namespace or the file cannot be deleted.</exception>
     public void Delete(string taskId)
     {
@@ -110,7 +110,7 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
         Files.DeleteTask(taskId);
     }
 
-    /// <summary>Deletes the namespaces of all tasks, and all files.</summary>
+    /// <summary>Deletes all task namespaces and state files.</summary>
     public void Clear() =>
         Try(() =>
         {
@@ -124,7 +124,7 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
             _settings = null;
         });
 
-    /// <summary>Reads the settings of the machine again, saves the content of the networks, and logs new problems.</summary>
+    /// <summary>Rereads the host configuration, saves the network state and logs new problems.</summary>
     public void Maintain()
     {
         var problems = new List<string>(state.Problems);
@@ -184,21 +184,19 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
     }
 }
 
-/// <summary>
-/// Reads the network links of the machine: those in the network namespace of the thread that creates the object. Thread-safe.
-/// </summary>
+/// <summary>Queries the links in the creating thread's network namespace. Thread-safe.</summary>
 internal sealed class HostLinks : IDisposable
 {
     private const int DefaultMtu = 1500;
     private readonly LinkClient _links = new();
 
-    /// <summary>Checks whether this machine has an address.</summary>
+    /// <summary>Determines whether the address is assigned to this host.</summary>
     public bool Has(IPAddress address) => _links.GetAddresses().Any(a => a.Address.Equals(address));
 
     public IReadOnlySet<string> GetNames() => _links.GetLinks().Select(static l => l.Name).ToHashSet(StringComparer.Ordinal);
 
-    /// <summary>Gets the largest packet that the link with an address transports.</summary>
-    /// <returns>The size in bytes. 1,500 for the loopback link, and if the machine does not have the address itself.</returns>
+    /// <summary>Gets the MTU of the link that has the given address.</summary>
+    /// <returns>The MTU in bytes, or 1,500 if the address is loopback or not assigned to this host.</returns>
     public int GetMtu(IPAddress address)
     {
         if (

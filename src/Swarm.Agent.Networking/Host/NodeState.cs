@@ -11,8 +11,8 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Everything that determines the desired state of the node's networks. Any thread can change it. <see cref="WaitAsync"/> waits for a
-/// change. Does no I/O. Thread-safe.
+/// Holds the inputs to the node's desired network state. Use <see cref="WaitAsync"/> to wait for changes. Performs no I/O and is
+/// thread-safe.
 /// </summary>
 internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
 {
@@ -25,32 +25,32 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     private NodeSettings _settings = new("", options.Owner, IPAddress.None, options.ParseUplinks());
     private bool _hasKeys;
 
-    // Whether the kernel can contain networks of this node.
+    // Whether any of this node's networks may exist in the kernel.
     private bool _hasKernelState;
 
     // The desired state after the node has stopped or left its cluster.
     private HostNetworks? _empty;
 
-    /// <summary>Whether the tasks and containers of an earlier run are known. Before that, the kernel must not change.</summary>
+    /// <summary>Whether the previous run's tasks and containers have been restored. The kernel must not be modified until then.</summary>
     public bool IsStarted { get; private set; }
 
-    /// <summary>The address of the node for traffic between tasks. Null if it is not known yet.</summary>
+    /// <summary>The node's data path address, or null if it is not known yet.</summary>
     public IPAddress? Address => Read(() => _settings.Address.Equals(IPAddress.None) ? null : _settings.Address);
 
-    /// <summary>The networks that the node knows, ordered by id.</summary>
+    /// <summary>The known networks, ordered by ID.</summary>
     public IReadOnlyList<NodeNetwork> Networks => Read<IReadOnlyList<NodeNetwork>>(() => [.. _content.Networks]);
 
-    /// <summary>The tasks of this node that have addresses, ordered by id.</summary>
+    /// <summary>The local tasks that have addresses, ordered by ID.</summary>
     public IReadOnlyList<NetworkTask> OwnTasks =>
         Read<IReadOnlyList<NetworkTask>>(() => [.. _content.Tasks.Where(t => t.NodeId == _settings.NodeId)]);
 
-    /// <summary>The ids of the tasks that this node stops now.</summary>
+    /// <summary>The IDs of the tasks that this node is stopping.</summary>
     public IReadOnlyCollection<string> StoppingTasks => Read<IReadOnlyCollection<string>>(() => _settings.StoppingTasks);
 
-    /// <summary>Whether Docker Engines have containers in the networks of the node.</summary>
+    /// <summary>Whether any Docker Engines have endpoints on this node's networks.</summary>
     public bool HasEngines => Read(() => _content.GetEngines().Any());
 
-    /// <summary>Whether the node has a network now.</summary>
+    /// <summary>Whether the node currently has any networks.</summary>
     public bool HasNetworks => Read(() => _desired.HasNetworks);
 
     /// <summary>The parts of the desired state that could not be applied, with the reasons.</summary>
@@ -59,7 +59,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     /// <inheritdoc cref="DesiredNetworks.FindProblem(string)"/>
     public string? FindProblem(string networkId) => Read(() => _desired.FindProblem(networkId));
 
-    /// <summary>Whether the kernel can have networks of an earlier run, and the node does not know enough to change them.</summary>
+    /// <summary>Whether the kernel may hold networks from a previous run that the node lacks the information to update.</summary>
     public bool IsKernelUnknown => Read(() => _hasKernelState && _empty is null && !CanApply);
 
     // Without keys, encrypted networks would lose their tunnels. After a restart, the keys arrive with the first session.
@@ -72,8 +72,8 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
 
     /// <summary>Creates the desired state.</summary>
     /// <returns>
-    /// The desired state, and the same object as before if nothing has changed. Null while the node does not know enough, and before it
-    /// needs its first network: then the kernel must keep its state.
+    /// The desired state, which is the same instance if nothing changed, or null to leave the kernel untouched because information is
+    /// missing or no network has been needed yet.
     /// </returns>
     public HostNetworks? CreateDesired()
     {
@@ -90,7 +90,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Sets what an earlier run of the program left.</summary>
+    /// <summary>Adds the tasks and containers restored from the previous run and marks the state as started.</summary>
     public void Start(IEnumerable<LocalTask> tasks, IEnumerable<ContainerEndpoint> containers)
     {
         lock (_gate)
@@ -110,7 +110,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Applies the settings that an earlier run saved. The networks of that run can still exist.</summary>
+    /// <summary>Applies the settings saved by the previous run, whose networks may still exist.</summary>
     public void Restore(Node node)
     {
         lock (_gate)
@@ -120,7 +120,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Sets the content that an earlier run saved. It is used until a manager has sent the current content.</summary>
+    /// <summary>Loads the previous run's network state, which is used until a manager sends the current state.</summary>
     public void Load(NetworkChanges content)
     {
         lock (_gate)
@@ -133,22 +133,22 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Adds a message of the stream with the content of the networks.</summary>
-    /// <returns>Whether the content has changed.</returns>
+    /// <summary>Applies a message from the network state stream.</summary>
+    /// <returns>True if the state changed.</returns>
     public bool Update(NetworkChanges message)
     {
         lock (_gate)
         {
             CheckConditions();
 
-            // A session starts with the keys. If the node has none now, the cluster has none.
+            // Keys arrive at the start of a session, so if we have none by now, the cluster has none.
             bool hasChanged = _content.Update(message);
             _hasKeys |= hasChanged;
             return hasChanged;
         }
     }
 
-    /// <summary>Sets the Docker Engines and their containers, which managers do not send.</summary>
+    /// <summary>Sets the Docker Engines and containers discovered through gossip.</summary>
     public void SetEngines(IReadOnlyList<NetworkChange> items)
     {
         lock (_gate)
@@ -157,10 +157,10 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Creates a message with everything to save for the next run. Null if the content of the networks is not known.</summary>
+    /// <summary>Gets a snapshot to save for the next run, or null if the network state is not known yet.</summary>
     public NetworkChanges? GetContent() => Read(() => _content.IsKnown ? _content.ToMessage() : null);
 
-    /// <summary>Gets what Docker Engines must know about this node. Null while the node does not know its networks or its address.</summary>
+    /// <summary>Gets the state to advertise to Docker Engines, or null until the node knows its networks and address.</summary>
     public LocalContent? GetLocalContent()
     {
         lock (_gate)
@@ -187,8 +187,8 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Applies the settings of the cluster for this node.</summary>
-    /// <returns>False if this is another node than before. Then its old content was deleted.</returns>
+    /// <summary>Applies this node's cluster settings.</summary>
+    /// <returns>False if the node ID changed, in which case the old network state was discarded.</returns>
     public bool Configure(Node node)
     {
         lock (_gate)
@@ -203,7 +203,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
                 _hasKeys = false;
             }
 
-            // A manager connects to itself, and then has the address 127.0.0.1. Other nodes cannot use this address.
+            // A manager that connects to itself appears as 127.0.0.1, which other nodes cannot use.
             IPAddress? address = IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? parsed) ? parsed : null;
             bool isBetter = address is not null && (!IPAddress.IsLoopback(address) || _settings.Address.Equals(IPAddress.None) || !isSame);
             _settings = _settings with
@@ -216,7 +216,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Removes everything, because the node has left its cluster.</summary>
+    /// <summary>Clears all state after the node leaves its cluster.</summary>
     public void Clear()
     {
         lock (_gate)
@@ -233,8 +233,8 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     /// <summary>
-    /// Removes all networks from the desired state if no task and no container uses them. Otherwise a node that is stopped for a long time
-    /// would send connections from its published ports to tasks that no longer exist.
+    /// Removes all networks from the desired state if no tasks or containers use them. Otherwise, a stopped node would keep forwarding its
+    /// published ports to tasks that may no longer exist.
     /// </summary>
     public void StopIfUnused()
     {
@@ -247,7 +247,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Sets the keys of the cluster.</summary>
+    /// <summary>Sets the cluster's encryption keys.</summary>
     public void SetKeys(IReadOnlyList<EncryptionKey> keys)
     {
         lock (_gate)
@@ -263,7 +263,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Sets what the node reads from its machine.</summary>
+    /// <summary>Sets the host's MTU and DNS servers.</summary>
     public void SetMachine(int linkMtu, IReadOnlyList<IPEndPoint> dnsServers)
     {
         lock (_gate)
@@ -272,7 +272,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Connects a task with its own namespace.</summary>
+    /// <summary>Adds a task that has a dedicated namespace.</summary>
     public void Add(LocalTask task)
     {
         lock (_gate)
@@ -281,7 +281,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Connects a container, or changes its namespace.</summary>
+    /// <summary>Adds a container endpoint or updates its namespace. Returns true if it is new.</summary>
     public bool Add(ContainerEndpoint container)
     {
         lock (_gate)
@@ -311,7 +311,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Ensures that this node sends no new connections to a task that stops, also before the managers know it.</summary>
+    /// <summary>Stops routing new connections from this node to a task, without waiting for the managers.</summary>
     public void Stop(string taskId)
     {
         lock (_gate)
@@ -320,7 +320,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Sets the services whose new clients must wait, because the services will stop.</summary>
+    /// <summary>Sets the services that are about to scale to zero, whose new clients must wait.</summary>
     public void SetClosed(IEnumerable<string> serviceIds)
     {
         lock (_gate)
@@ -329,7 +329,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Checks whether no other node sends new connections to a task.</summary>
+    /// <summary>Determines whether all other nodes have stopped routing new connections to a task.</summary>
     public bool IsDrained(string taskId)
     {
         lock (_gate)
@@ -344,11 +344,11 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    /// <summary>Finds a network in which the node has a balancer, so that tasks can join it.</summary>
-    /// <param name="id">The id of the network.</param>
+    /// <summary>Finds a network on which the node has a load balancer address, meaning that tasks can join it.</summary>
+    /// <param name="id">The network ID.</param>
     /// <param name="taskId">
-    /// A task that needs the final address of the balancer, or null. The managers release this address with the last task of the node, and
-    /// assign another one for the next task. That task can arrive before the new address. But the content has it only after the new address.
+    /// A task that needs a stable load balancer address, or null. The managers release the address after the node's last task and assign a
+    /// new one for the next. That task's assignment can arrive before the new address, but its entry in the network state never does.
     /// </param>
     public NodeNetwork? FindUsableNetwork(string id, string? taskId) =>
         Read(() =>
@@ -359,8 +359,8 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         );
 
     /// <summary>
-    /// Lets <see cref="WaitAsync"/> check its conditions again. Only the content, the id of the node and the start matter for them, and things outside
-    /// of this object. In the lock, the call can come before the change, because the waits need the lock to continue.
+    /// Wakes <see cref="WaitAsync"/> callers to recheck their conditions, which depend only on the network state, node ID, startup and
+    /// external state. While holding the lock, it is safe to call this before making the change, because waiters need the lock to proceed.
     /// </summary>
     public void CheckConditions()
     {
@@ -372,9 +372,9 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     /// <summary>Waits until a condition is true.</summary>
-    /// <param name="condition">The condition. It is checked after each call of <see cref="CheckConditions"/>.</param>
+    /// <param name="condition">The condition, which is rechecked after each call to <see cref="CheckConditions"/>.</param>
     /// <param name="limit">The timeout.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>False if the timeout was reached.</returns>
     public async Task<bool> WaitAsync(Func<bool> condition, TimeSpan limit, CancellationToken cancellationToken)
     {
@@ -399,7 +399,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
-    // The managers send this state a moment later.
+    // Anticipates the state that the managers are about to send.
     private static NetworkTask ToDraining(NetworkTask task)
     {
         NetworkTask copy = task.Clone();
@@ -407,7 +407,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         return copy;
     }
 
-    // The rules of encrypted networks depend on the address and the port, so they are necessary to find these rules.
+    // Keep the address and port, which are needed to find and remove the rules for encrypted networks.
     private void SetEmpty() =>
         _empty = new HostNetworks(_settings.Address.Equals(IPAddress.None) ? IPAddress.Loopback : _settings.Address, [])
         {

@@ -4,9 +4,9 @@ using System.Text;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The settings for name resolution in a <c>resolv.conf</c> file. Immutable.</summary>
+/// <summary>Immutable resolver settings from a <c>resolv.conf</c> file.</summary>
 /// <param name="Servers">The DNS servers.</param>
-/// <param name="Search">The domains that are added to short names.</param>
+/// <param name="Search">The search domains appended to short names.</param>
 internal sealed record ResolverSettings(IReadOnlyList<IPEndPoint> Servers, IReadOnlyList<string> Search)
 {
     public const string MachineFile = "/etc/resolv.conf";
@@ -14,7 +14,7 @@ internal sealed record ResolverSettings(IReadOnlyList<IPEndPoint> Servers, IRead
     private const int DnsPort = 53;
 
     /// <summary>
-    /// Reads the settings of the machine. Without the file, programs ask a server on the machine itself (resolv.conf(5)).
+    /// Reads the host's settings, falling back to a local DNS server if the file is unavailable, as resolv.conf(5) specifies.
     /// </summary>
     public static ResolverSettings ReadMachine()
     {
@@ -28,7 +28,7 @@ internal sealed record ResolverSettings(IReadOnlyList<IPEndPoint> Servers, IRead
         }
     }
 
-    /// <summary>Parses a file. Ignores lines that are not valid.</summary>
+    /// <summary>Parses the file contents, ignoring invalid lines.</summary>
     public static ResolverSettings Parse(string text)
     {
         var servers = new List<IPEndPoint>();
@@ -42,7 +42,7 @@ internal sealed record ResolverSettings(IReadOnlyList<IPEndPoint> Servers, IRead
             }
             else if (words is ["search" or "domain", ..])
             {
-                // The last of these lines is used.
+                // The last search or domain line wins.
                 search = words[1..];
             }
         }
@@ -51,8 +51,8 @@ internal sealed record ResolverSettings(IReadOnlyList<IPEndPoint> Servers, IRead
     }
 
     /// <summary>
-    /// Creates the file for tasks. Their DNS server is always at the same address. Names without dots are looked up as they are first,
-    /// because services have such names.
+    /// Generates the <c>resolv.conf</c> for tasks, whose DNS server has a fixed address. Single-label names, such as service names, are
+    /// tried before search domains are applied.
     /// </summary>
     public string ToTaskFile()
     {

@@ -7,14 +7,14 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Connects the tasks of the node with its networks, from their start until they have ended. Thread-safe.</summary>
-/// <param name="options">The options of the node.</param>
-/// <param name="state">The state of the node.</param>
-/// <param name="namespaces">The namespaces of tasks.</param>
-/// <param name="records">The files of the node.</param>
-/// <param name="worker">Changes the kernel.</param>
-/// <param name="containers">Connects containers.</param>
-/// <param name="logger">Receives events.</param>
+/// <summary>Manages network connectivity throughout each local task's lifetime. Thread-safe.</summary>
+/// <param name="options">The node's networking options.</param>
+/// <param name="state">The node's networking state.</param>
+/// <param name="namespaces">The task network namespaces.</param>
+/// <param name="records">The node's persisted state.</param>
+/// <param name="worker">Applies changes to the kernel.</param>
+/// <param name="containers">Connects containers to networks.</param>
+/// <param name="logger">The logger.</param>
 internal sealed class TaskConnections(
     NodeNetworksOptions options,
     NodeState state,
@@ -26,14 +26,16 @@ internal sealed class TaskConnections(
     ILogger logger
 )
 {
-    /// <summary>Called when the node no longer sends new connections to a task. Must return immediately.</summary>
+    /// <summary>Called when the node stops routing new connections to a task. Must not block.</summary>
     public required Action OnStopping { get; init; }
 
-    // After this time, nearly all Docker Engines know that a task stops. They do not confirm it.
+    // Docker Engines don't acknowledge a drain, so allow enough time for gossip to reach nearly all of them.
     private TimeSpan EnginesDrainTime => TimeSpan.FromSeconds(Math.Min(1, options.MaxDrainWait.TotalSeconds));
 
-    /// <summary>Creates the network namespace of a task, and connects it.</summary>
-    /// <exception cref="TaskControllerException">The task is not connected with all of its networks. The next attempt continues.</exception>
+    /// <summary>Creates a task's network namespace and connects it to the task's networks.</summary>
+    /// <exception cref="TaskControllerException">
+    /// The task could not be connected to all its networks. A retry resumes where this attempt left off.
+    /// </exception>
     public async Task<TaskNamespace> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         LocalTask local = LocalTask.Create(task, namespaces.GetName(task.Id))!;
@@ -42,7 +44,7 @@ internal sealed class TaskConnections(
         string? awaitedTask = task.Networks.Any(static n => n.Network is { Spec.Internal: true }) ? task.Id : null;
         foreach (LocalTaskNetwork network in local.Networks)
         {
-            // The routes in the namespace follow the address of the balancer.
+            // The namespace's routes are updated if the load balancer address changes.
             await containers.GetNetworkAsync(network.Id, awaitedTask, cancellationToken);
         }
 
@@ -79,16 +81,16 @@ internal sealed class TaskConnections(
         return new TaskNamespace(namespaces.GetPath(task.Id), records.Files.ResolvConf);
     }
 
-    /// <summary>Waits until no node sends new connections to a task, or until the timeout.</summary>
+    /// <summary>Waits until all nodes stop routing new connections to a task, or the timeout expires.</summary>
     public async Task DrainAsync(string taskId, CancellationToken cancellationToken)
     {
-        // The balancer of this node does not need to wait for the managers.
+        // The local load balancer doesn't need to wait for the managers.
         state.Stop(taskId);
         OnStopping();
         Task informed = state.HasEngines ? Task.Delay(EnginesDrainTime, time, cancellationToken) : Task.CompletedTask;
         await worker.ApplyAsync().WaitAsync(cancellationToken);
 
-        // Without a manager, the other nodes do not know that the task stops. Then a wait has no effect.
+        // Waiting is pointless without a manager to tell the other nodes that the task is stopping.
         if (
             !await state.WaitAsync(
                 () => state.IsDrained(taskId) || containers.Manager.Current is null,
@@ -103,7 +105,7 @@ internal sealed class TaskConnections(
         await informed;
     }
 
-    /// <summary>Removes the connections and the namespace of a task that has ended.</summary>
+    /// <summary>Disconnects a stopped task and deletes its namespace.</summary>
     public async Task ReleaseAsync(string taskId, CancellationToken cancellationToken)
     {
         await containers.ReleaseAsync(taskId, cancellationToken);

@@ -7,47 +7,46 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The network namespaces of tasks. Their names contain the owner, and they exist until they are deleted, also while this program does not
-/// run. Thread-safe.
+/// Manages task network namespaces, which are prefixed with the owner name and outlive this process unless deleted. Thread-safe.
 /// </summary>
 internal sealed class TaskNamespaces(string owner)
 {
     private const string FirstFreePort = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
 
-    // The namespaces of networks have a colon after the owner.
+    // The hyphen distinguishes these from per-network namespaces, which use a colon.
     private string Prefix => owner + "-";
 
     public string GetName(string taskId) => Prefix + taskId;
 
-    /// <summary>Gets the file of the namespace of a task.</summary>
+    /// <summary>Gets the path of a task's namespace.</summary>
     public string GetPath(string taskId) => Path.Combine("/run/netns", GetName(taskId));
 
     /// <summary>Gets the ids of all tasks that have a namespace.</summary>
     public IReadOnlyList<string> GetTasks() =>
         [.. NetworkNamespace.GetNames().Where(n => n.StartsWith(Prefix, StringComparison.Ordinal)).Select(n => n[Prefix.Length..])];
 
-    /// <summary>Creates the namespace of a task if it does not exist. The task can use all ports in it.</summary>
+    /// <summary>Creates a task's namespace if necessary and allows binding to privileged ports in it.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public void Create(string taskId)
     {
         string name = GetName(taskId);
         if (!Exists(taskId))
         {
-            // After a restart of the machine or a crash, a file without a namespace can remain.
+            // A reboot or crash can leave a stale namespace file behind.
             NetworkNamespace.Delete(name);
             NetworkNamespace.Create(name).Dispose();
         }
 
-        // An earlier attempt can have ended before this step.
+        // Do this even for an existing namespace, in case an earlier attempt was interrupted.
         using NetworkNamespace created = NetworkNamespace.OpenNamed(name);
         created.Run(AllowAllPorts);
     }
 
-    /// <summary>Deletes the namespace of a task. Does nothing if it does not exist.</summary>
+    /// <summary>Deletes a task's namespace, if it exists.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public void Delete(string taskId) => NetworkNamespace.Delete(GetName(taskId));
 
-    /// <summary>Checks whether the namespace of a task exists.</summary>
+    /// <summary>Determines whether a task's namespace exists.</summary>
     public bool Exists(string taskId)
     {
         try
@@ -62,8 +61,8 @@ internal sealed class TaskNamespaces(string owner)
         }
     }
 
-    // Tasks do not run as root, but their services use ports such as 80. In their own network, they cannot take a port of the machine. Linux
-    // before 4.11 does not have this setting.
+    // Lets non-root tasks bind ports such as 80, which is safe because they can't take host ports from inside their namespace. The setting
+    // requires Linux 4.11 or later.
     private static void AllowAllPorts()
     {
         if (File.Exists(FirstFreePort))
@@ -72,9 +71,9 @@ internal sealed class TaskNamespaces(string owner)
         }
     }
 
-    /// <summary>Finds the first network of a task whose link is missing or disabled.</summary>
-    /// <returns>The id of the network. Null if the task is connected to all its networks.</returns>
-    /// <exception cref="TaskControllerException">Temporary error: the namespace does not exist.</exception>
+    /// <summary>Finds the first of a task's networks whose link is missing or down.</summary>
+    /// <returns>The network ID, or null if the task is connected to all its networks.</returns>
+    /// <exception cref="TaskControllerException">The namespace does not exist. This error is transient.</exception>
     public static string? FindMissingNetwork(LocalTask task)
     {
         try

@@ -6,18 +6,18 @@ using System.Net.Sockets;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Assigns each address of a network to one owner. While an address moves from an old task to a new task, both can exist for a moment. Then
-/// only the first owner gets the address. Not thread-safe.
+/// Ensures that each address on a network has one owner. When an address is reassigned, the old and new tasks can briefly coexist, and the
+/// first to reserve it wins. Not thread-safe.
 /// </summary>
 internal sealed class AddressReservations(IReadOnlyList<IPNetwork> subnets)
 {
     private readonly Dictionary<IPAddress, string> _owners = [];
 
-    // Link addresses and marks contain only the last 31 or 32 bits of an IPv6 address.
+    // MAC addresses and firewall marks use only the low 31 or 32 bits of an IPv6 address, so those must be unique too.
     private readonly Dictionary<uint, string> _endings = [];
 
     /// <summary>Assigns addresses to an owner.</summary>
-    /// <returns>The addresses that belong to the owner now: at most one from each range, in the order of the ranges.</returns>
+    /// <returns>The reserved addresses, at most one per subnet, in subnet order.</returns>
     public IReadOnlyList<IPAddress> Reserve(string owner, IReadOnlyCollection<IPAddress> addresses)
     {
         var reserved = new List<IPAddress>(subnets.Count);

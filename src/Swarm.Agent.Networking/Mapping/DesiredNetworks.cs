@@ -9,30 +9,29 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Converts the content of all networks to the desired state of this node. The same input gives the same result, in any order of the
-/// changes. Unchanged networks and services keep their objects, so that <see cref="HostNetworking"/> compares only the others. Does no I/O.
-/// Not thread-safe.
+/// Computes this node's desired state from the cluster's network state, independently of the order in which changes arrived. Unchanged
+/// network and service instances are reused so that <see cref="HostNetworking"/> can skip them. Performs no I/O and is not thread-safe.
 /// </summary>
 internal sealed class DesiredNetworks
 {
     private readonly Dictionary<string, string> _omitted = new(StringComparer.Ordinal);
     private HostNetworks? _last;
 
-    /// <summary>Whether the node needed a network in the last desired state.</summary>
+    /// <summary>Whether the last desired state included any networks.</summary>
     public bool HasNetworks => _last is { Networks.Count: > 0 };
 
-    /// <summary>The parts that could not be applied, each with the reason in one line.</summary>
+    /// <summary>A one-line explanation for each part that could not be applied.</summary>
     public IReadOnlyList<string> Problems { get; private set; } = [];
 
-    /// <summary>Gets why this node cannot connect tasks to a network. Null if no reason is known.</summary>
+    /// <summary>Gets the reason this node cannot connect tasks to a network, or null if there is no known problem.</summary>
     public string? FindProblem(string networkId) => _omitted.GetValueOrDefault(networkId);
 
     /// <summary>Creates the desired state.</summary>
-    /// <param name="content">The content of the networks.</param>
-    /// <param name="settings">The settings of the node.</param>
-    /// <param name="tasks">The tasks of this node with their own namespaces.</param>
-    /// <param name="containers">The containers of this node.</param>
-    /// <returns>The desired state. The same object as before if nothing has changed.</returns>
+    /// <param name="content">The cluster's network state.</param>
+    /// <param name="settings">The node settings.</param>
+    /// <param name="tasks">The local tasks that have dedicated namespaces.</param>
+    /// <param name="containers">The local container endpoints.</param>
+    /// <returns>The desired state, which is the same instance as before if nothing changed.</returns>
     public HostNetworks Create(
         NetworkContent content,
         NodeSettings settings,
@@ -64,7 +63,7 @@ internal sealed class DesiredNetworks
         return _last;
     }
 
-    // Omits networks and ports that would use the same numbers as earlier ones.
+    // Skips networks and ports whose VXLAN ID or port number is already taken.
     private List<OverlayNetwork> CreateNetworks(IEnumerable<NetworkMapping> inputs, NodeSettings settings, List<string> problems)
     {
         _omitted.Clear();
@@ -192,7 +191,7 @@ internal sealed class DesiredNetworks
 
     private static void AddContainers(SortedDictionary<string, NetworkMapping> inputs, IEnumerable<ContainerEndpoint> containers)
     {
-        // The names of all these links are in the namespace of the machine.
+        // These links share the host namespace, so their names must be unique.
         foreach (ContainerEndpoint container in containers.OrderBy(static c => c.Id, StringComparer.Ordinal).DistinctBy(static c => c.Link))
         {
             if (inputs.TryGetValue(container.NetworkId, out NetworkMapping? input))
@@ -216,7 +215,7 @@ internal sealed class DesiredNetworks
     {
         foreach (LocalTask task in tasks.OrderBy(static t => t.Id, StringComparer.Ordinal))
         {
-            // The network for published ports is preferred, because replies to clients must leave through it.
+            // Prefer the ingress network for the default route, because replies to clients must leave through it.
             NetworkMapping[] known = [.. task.Networks.Select(n => inputs.GetValueOrDefault(n.Id)).OfType<NetworkMapping>()];
             NetworkMapping? outside = known.Where(static n => !n.IsInternal).OrderByDescending(static n => n.IsIngress).FirstOrDefault();
             for (int i = 0; i < task.Networks.Count; i++)

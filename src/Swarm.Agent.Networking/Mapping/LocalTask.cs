@@ -6,18 +6,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>A task of this node whose processes run in their own network namespace. Immutable.</summary>
-/// <param name="Id">The id of the task.</param>
+/// <summary>An immutable description of a local task that runs in a dedicated network namespace.</summary>
+/// <param name="Id">The task ID.</param>
 /// <param name="Namespace">The name of the namespace.</param>
-/// <param name="Networks">The networks, in the order of the task.</param>
-/// <param name="Ports">The ports that only this node publishes.</param>
+/// <param name="Networks">The networks, in the order that the task lists them.</param>
+/// <param name="Ports">The ports published in host mode.</param>
 internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<LocalTaskNetwork> Networks, IReadOnlyList<PortConfig> Ports)
 {
     /// <summary>Whether the task may reach only its own networks. This still holds after the managers forget the task.</summary>
     public bool IsInternal { get; init; }
 
-    /// <summary>Gets the networks of a task that need a namespace.</summary>
-    /// <returns>The task. Null if its processes run in the network of the node.</returns>
+    /// <summary>Creates a local task from a cluster task's network attachments.</summary>
+    /// <returns>The local task, or null if it uses the host's network.</returns>
     public static LocalTask? Create(ClusterTask task, string namespaceName)
     {
         LocalTaskNetwork[] networks =
@@ -46,7 +46,7 @@ internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<Loca
             };
     }
 
-    /// <summary>Gets the name of the link to a network.</summary>
+    /// <summary>Gets the interface name for the network at the given index.</summary>
     public static string GetInterface(int index) => $"eth{index}";
 }
 

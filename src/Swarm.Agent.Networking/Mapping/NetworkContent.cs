@@ -4,47 +4,47 @@ using Swarm.Api.Ext;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The content of the node's networks, as the managers sent it. Keeps the previous content until a new stream has sent its complete state.
-/// Does no I/O. Not thread-safe.
+/// The network state received from the managers. After a reconnect, the previous state is kept until the new stream delivers a full
+/// snapshot. Performs no I/O and is not thread-safe.
 /// </summary>
 internal sealed class NetworkContent
 {
     private Items _current = new();
 
-    // The items of a new stream until they are complete.
+    // Buffers a new stream's snapshot until it is complete.
     private Items? _incoming;
 
-    // The containers of Docker Engines. Managers do not send them.
+    // Docker Engine containers, which come from gossip rather than from the managers.
     private Items _engines = new();
 
-    /// <summary>Whether a stream has sent its complete state, or an earlier content was loaded.</summary>
+    /// <summary>Whether a full snapshot has been received or loaded from disk.</summary>
     public bool IsKnown { get; private set; }
 
-    /// <summary>The networks, ordered by id. Do not change them.</summary>
+    /// <summary>The networks, ordered by ID. Treat them as read-only.</summary>
     public IReadOnlyCollection<NodeNetwork> Networks => _current.Networks.Values;
 
-    /// <summary>The nodes, ordered by id. Do not change them.</summary>
+    /// <summary>The nodes, ordered by ID. Treat them as read-only.</summary>
     public IReadOnlyCollection<NetworkHost> Hosts => _current.Hosts.Values;
 
-    /// <summary>The tasks, ordered by id. Do not change them.</summary>
+    /// <summary>The tasks, ordered by ID. Treat them as read-only.</summary>
     public IReadOnlyCollection<NetworkTask> Tasks => _current.Tasks.Values;
 
-    /// <summary>The services, ordered by id. Do not change them.</summary>
+    /// <summary>The services, ordered by ID. Treat them as read-only.</summary>
     public IReadOnlyCollection<NetworkService> Services => _current.Services.Values;
 
     /// <summary>The nodes, followed by the Docker Engines.</summary>
     public IEnumerable<NetworkHost> AllHosts => Hosts.Concat(_engines.Hosts.Values);
 
-    /// <summary>The tasks, followed by the containers of Docker Engines.</summary>
+    /// <summary>The tasks, followed by the Docker Engine containers.</summary>
     public IEnumerable<NetworkTask> AllTasks => Tasks.Concat(_engines.Tasks.Values);
 
     public NodeNetwork? FindNetwork(string id) => _current.Networks.GetValueOrDefault(id);
 
     public NetworkTask? FindTask(string id) => _current.Tasks.GetValueOrDefault(id);
 
-    /// <summary>Adds a message of the stream.</summary>
-    /// <param name="message">The message. Do not change it after the call.</param>
-    /// <returns>Whether the content has changed. False while the state of a new stream is not complete.</returns>
+    /// <summary>Applies a message from the stream.</summary>
+    /// <param name="message">The message, which must not be modified afterward.</param>
+    /// <returns>True if the state changed. Always false while a new stream's snapshot is incomplete.</returns>
     public bool Update(NetworkChanges message)
     {
         if (message.Number == 1)
@@ -75,7 +75,7 @@ internal sealed class NetworkContent
     }
 
     /// <summary>Replaces the Docker Engines and their containers.</summary>
-    /// <param name="items">All items. No id can be the same as in the messages of managers.</param>
+    /// <param name="items">The items, whose IDs must not collide with those from the managers.</param>
     public void SetEngines(IEnumerable<NetworkChange> items)
     {
         _engines = new Items();
@@ -91,7 +91,7 @@ internal sealed class NetworkContent
             .Hosts.Values.Select(static h => new NetworkChange { Host = h })
             .Concat(_engines.Tasks.Values.Select(static t => new NetworkChange { Task = t }));
 
-    /// <summary>Creates a message with the complete content of the managers, followed by the Docker Engines and their containers.</summary>
+    /// <summary>Creates a full snapshot of the state from the managers, followed by the Docker Engines and their containers.</summary>
     public NetworkChanges ToMessage()
     {
         var message = new NetworkChanges { Number = 1, IsComplete = true };
@@ -103,7 +103,7 @@ internal sealed class NetworkContent
         return message;
     }
 
-    /// <summary>Removes everything. The content is then known to be empty.</summary>
+    /// <summary>Resets to a known, empty state.</summary>
     public void Clear()
     {
         _current = new Items();
@@ -139,7 +139,7 @@ internal sealed class NetworkContent
                     Set(Services, change.Service.Id, change.Service, change.IsRemoved);
                     break;
                 default:
-                    // A newer manager can send items that this version does not know.
+                    // Ignore unknown item types from newer managers.
                     break;
             }
         }

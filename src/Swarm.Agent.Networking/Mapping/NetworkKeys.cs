@@ -5,15 +5,14 @@ using Swarm.Networking.Ipsec;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Selects the keys for traffic between nodes from the keys of the cluster.</summary>
+/// <summary>Selects the cluster keys that encrypt overlay traffic.</summary>
 internal static class NetworkKeys
 {
-    /// <summary>Converts the keys of the cluster.</summary>
+    /// <summary>Converts the cluster's IPsec keys to VXLAN keys.</summary>
     /// <remarks>
-    /// Docker Engines encrypt with the second oldest key. So each node already knows the key with which others encrypt, also while the
-    /// managers replace the oldest key.
+    /// Like Docker, we encrypt with the second-oldest key, which every node has even while the oldest is being rotated out.
     /// </remarks>
-    /// <returns>The keys for traffic between tasks. The first key encrypts.</returns>
+    /// <returns>The overlay keys, with the active encryption key first.</returns>
     public static IReadOnlyList<VxlanKey> Select(IEnumerable<EncryptionKey> keys)
     {
         VxlanKey[] found =

@@ -14,23 +14,22 @@ using NetworkTaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Converts one network to the desired state of this node. The result is always valid: parts that contradict each other are omitted. Does
-/// no I/O. Use each instance once.
+/// Computes this node's desired state for one network, omitting conflicting items so that the result is always valid. Performs no I/O.
+/// Instances are single-use.
 /// </summary>
 /// <remarks>
-/// <para>A task gets connections of its service while it is READY. When it drains, its weight becomes 0: it gets no new connections, and open
-/// connections continue.</para>
-/// <para>If no task of a service is READY, its tasks on nodes that are DOWN get the connections. Often, only the agent of such a node has
-/// stopped.</para>
-/// <para>The names of the service (<c>web</c>, <c>tasks.web</c>) lead only to tasks that get connections. The names of the task itself also work
-/// before and after. So the tasks of a database can find each other while they start.</para>
+/// <para>A task receives service traffic while it is READY. A draining task has weight 0, so it keeps existing connections but gets no new
+/// ones.</para>
+/// <para>If a service has no READY tasks, traffic falls back to its tasks on DOWN nodes, since often only the agent has stopped.</para>
+/// <para>Service names (<c>web</c>, <c>tasks.web</c>) cover only tasks that receive traffic. Individual task names also resolve during
+/// startup and shutdown, so that database replicas, for example, can find each other as they start.</para>
 /// </remarks>
-/// <param name="definition">The network, as the managers sent it. Add its items to the lists, then call <see cref="Create"/>.</param>
-/// <param name="settings">The settings of the node.</param>
+/// <param name="definition">The network as received from the managers. Populate the lists, then call <see cref="Create"/>.</param>
+/// <param name="settings">The node settings.</param>
 /// <param name="hosts">The addresses of the other nodes, by id.</param>
 internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settings, IReadOnlyDictionary<string, IPAddress> hosts)
 {
-    // The headers of a packet in the tunnel: Ethernet, IPv4, UDP and VXLAN.
+    // The encapsulation overhead: Ethernet, IPv4, UDP and VXLAN headers.
     private const int TunnelHeaders = 50;
     private const int MaxNameLength = 200;
     private const int MaxIdLength = 50;
@@ -38,16 +37,16 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     private const int MinIPv6Mtu = 1280;
     private const int MaxMtu = 65485;
 
-    // Encryption and tunnels over IPv6 need more headers, but IPv6 packets must still have 1,280 bytes.
+    // The extra overhead of encryption and IPv6 tunnels, which must still leave IPv6 its minimum MTU of 1,280 bytes.
     private const int MaxMoreHeaders = 46;
 
-    // Tasks of this node and their links share one owner: the id of an endpoint can differ from the id of its task.
+    // Local tasks and endpoints reserve addresses under one owner, because an endpoint's ID can differ from its task's.
     private const string Local = "this node";
     private readonly HashSet<string> _readyServices = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<OverlayBackend>> _backends = new(StringComparer.Ordinal);
     private readonly List<OverlayPeer> _peers = [];
 
-    // The services of the tasks on this node, and the stacks of all services.
+    // Map local task IDs to service IDs, and service IDs to stacks.
     private readonly Dictionary<string, string> _localTasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _stacks = new(StringComparer.Ordinal);
     private readonly List<(NetworkTask Task, IReadOnlyList<IPAddress> Addresses, IEnumerable<string> Aliases)> _named = [];
@@ -60,10 +59,10 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
     public bool IsIngress { get; } = definition.Network.IsIngress();
 
-    /// <summary>Whether the tasks of the network have no access to the outside.</summary>
+    /// <summary>Whether the network has no external connectivity.</summary>
     public bool IsInternal => definition.Network.Spec is { Internal: true };
 
-    /// <summary>The addresses of this node's balancer.</summary>
+    /// <summary>The addresses of this node's load balancer.</summary>
     public IReadOnlyList<IPAddress> Balancer { get; } = Parse(definition.BalancerAddresses);
 
     /// <summary>The tasks on all nodes, ordered by id.</summary>
@@ -72,34 +71,33 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     /// <summary>The services, ordered by id.</summary>
     public List<(NetworkService Service, NetworkAddresses At)> Services { get; } = [];
 
-    /// <summary>The balancers of other nodes, ordered by the id of the node.</summary>
+    /// <summary>The load balancers on other nodes, ordered by node ID.</summary>
     public List<(NetworkHost Host, NetworkAddresses At)> OtherBalancers { get; } = [];
 
     /// <summary>The tasks and containers that this node must connect.</summary>
     public List<OverlayEndpoint> Endpoints { get; } = [];
 
-    /// <summary>The DNS servers whose queries the balancer handles for some containers.</summary>
+    /// <summary>The DNS servers whose queries the load balancer intercepts for some containers.</summary>
     public HashSet<IPAddress> CapturedDnsServers { get; } = [];
 
-    /// <summary>The tasks with ports that only this node publishes, and that lead through this network.</summary>
+    /// <summary>The tasks whose host-mode ports are routed through this network.</summary>
     public List<LocalTask> TasksWithPorts { get; } = [];
 
     /// <summary>
-    /// Whether the node must have the network now. Otherwise a node would have the network for published ports also while nothing is
-    /// published.
+    /// Whether the node currently needs this network. This avoids creating the ingress network when no ports are published.
     /// </summary>
     public bool IsNeeded => Endpoints.Count > 0 || (IsIngress && Services.Exists(static s => s.Service.Ports.Count > 0));
 
-    /// <summary>The ranges in which this node's balancer has an address: at most one for IPv4 and one for IPv6.</summary>
+    /// <summary>The subnets in which this node's load balancer has an address, at most one per address family.</summary>
     public IPNetwork[] Subnets =>
         field ??= [
             .. definition.Network.GetSubnets().Where(s => Balancer.Any(s.Contains)).DistinctBy(static s => s.BaseAddress.AddressFamily),
         ];
 
-    /// <summary>Checks whether a text can be the name of a service or task, also after <c>tasks.</c>.</summary>
+    /// <summary>Determines whether a string is a valid DNS name for a service or task, even with the <c>tasks.</c> prefix.</summary>
     private static bool IsDnsName(string text) => text.Length is > 0 and <= MaxNameLength && text != "." && DnsName.IsValid(text);
 
-    /// <summary>Parses addresses as in network attachments. Ignores invalid texts.</summary>
+    /// <summary>Parses network attachment addresses, skipping invalid ones.</summary>
     private static IReadOnlyList<IPAddress> Parse(IEnumerable<string> addresses) =>
         [.. addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
 
@@ -107,7 +105,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     /// <returns>The network, without published ports.</returns>
     public OverlayNetwork Create()
     {
-        // The name is also the name of a namespace, and the end of DNS names.
+        // The name must also be valid as a namespace name and a DNS suffix.
         string name = IsDnsName(Name) && Name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-') ? Name : Id;
         var reservations = new AddressReservations(Subnets);
         IReadOnlyList<IPAddress> balancer = reservations.Reserve("balancer", Balancer);
@@ -126,7 +124,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             IsEncrypted = Network.GetOption(NetworkObjects.EncryptedOption) is not null,
             IsDirectReturn = Network.GetOption(NetworkObjects.DirectReturnOption) is not null,
 
-            // The containers still reach all other ports of these servers.
+            // Containers need an uplink to reach non-DNS ports on the intercepted servers.
             HasUplink = endpoints.Any(static e => e.IsDefaultRoute) || (CapturedDnsServers.Count > 0 && !IsInternal),
             Endpoints = endpoints,
             Peers = _peers,
@@ -134,7 +132,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             Names = CreateNames(services),
             KeptAddresses = IsIngress && !IsInternal ? CreateKeptAddresses(_peers.Skip(taskPeers)) : null,
 
-            // All services with published ports share this network. But a service must find only those that join one of its own networks.
+            // No DNS on the ingress network. Unrelated services share it and must not discover each other through it.
             HasNames = !IsIngress,
             CapturedDnsServers = [.. CapturedDnsServers.OrderBy(static s => s.ToString(), StringComparer.Ordinal)],
         };
@@ -144,7 +142,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     {
         _readyServices.UnionWith(Tasks.Where(t => IsReady(t.Task)).Select(static t => t.Task.ServiceId));
 
-        // An address can move from a task that stops to a new task.
+        // Process draining tasks last, because their addresses may have been reassigned.
         foreach ((NetworkTask task, NetworkAddresses at) in Tasks.OrderBy(t => IsDraining(t.Task)))
         {
             bool isLocal = task.NodeId == settings.NodeId;
@@ -154,7 +152,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             }
             else if (!hosts.ContainsKey(task.NodeId))
             {
-                // The address of the other node arrives later.
+                // The remote node's address hasn't arrived yet.
                 continue;
             }
 
@@ -199,10 +197,10 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         {
             _stacks[service.Id] = service.Stack;
 
-            // A service can be removed and created again with the same name. For a moment, both can exist.
+            // A removed service can briefly coexist with a new one of the same name.
             string name = IsDnsName(service.Name) && names.Add(service.Name) ? service.Name : service.Id;
 
-            // The id becomes a part of rules.
+            // Validate the ID, because it is embedded in firewall rules.
             bool isOnDemand =
                 service.ScalesToZero && service.Id.Length is > 0 and <= MaxIdLength && service.Id.All(char.IsAsciiLetterOrDigit);
             services.Add(
@@ -237,7 +235,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         HashSet<string> internalTasks = [.. Tasks.Where(static t => t.Task.IsInternal).Select(static t => t.Task.Id)];
         foreach (OverlayEndpoint endpoint in Endpoints)
         {
-            // If a task has ended but its link still exists, its address can already belong to another task.
+            // A stopped task's link can linger after its address has been reassigned.
             IPAddress[] addresses = [.. reservations.Reserve(Local, endpoint.Addresses).Where(connected.Add)];
             if (addresses.Length > 0)
             {
@@ -258,12 +256,12 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
     private List<DnsTask> CreateNames(IReadOnlyList<OverlayService> services)
     {
-        // The name of a service must not also lead to one of its tasks.
+        // Service names take precedence over task names and aliases.
         var taken = new HashSet<string>(services.SelectMany(static s => s.Aliases.Prepend(s.Name)), StringComparer.OrdinalIgnoreCase);
         var names = new List<DnsTask>();
         foreach ((NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in _named)
         {
-            // The name of a task that gets connections already exists as the name of a backend.
+            // A task that receives traffic is already registered under its backend name.
             bool hasName = task.ServiceId.Length > 0 && GetsConnections(task);
             string[] own =
             [
@@ -282,7 +280,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         return names;
     }
 
-    // Tasks that still start are included, so that their rules exist before they get connections.
+    // Include starting tasks so that their rules are in place before they receive traffic.
     private KeptAddresses CreateKeptAddresses(IEnumerable<OverlayPeer> balancers)
     {
         HashSet<string> published = [.. Services.Where(static s => s.Service.Ports.Count > 0).Select(static s => s.Service.Id)];
@@ -297,7 +295,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
     private int GetMtu()
     {
-        // As in Docker Engines, the option contains the size of packets between the nodes.
+        // As in Docker, the option specifies the underlay MTU.
         int link = int.TryParse(
             Network.GetOption(NetworkObjects.MtuOption),
             NumberStyles.None,

@@ -5,28 +5,30 @@ using Swarm.Networking.Ipsec;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The settings of a node that its networks depend on. Immutable.</summary>
-/// <param name="NodeId">The id of the node.</param>
-/// <param name="Owner">The owner of the node's objects in the kernel.</param>
-/// <param name="Address">The address of the node for traffic between tasks.</param>
-/// <param name="Uplinks">The addresses for the links between the machine and the networks.</param>
+/// <summary>Immutable node settings that affect networking.</summary>
+/// <param name="NodeId">The node ID.</param>
+/// <param name="Owner">The owner name that tags the node's kernel objects.</param>
+/// <param name="Address">The node's data path address.</param>
+/// <param name="Uplinks">The address range for links between the host and its overlay networks.</param>
 internal sealed record NodeSettings(string NodeId, string Owner, IPAddress Address, IPNetwork Uplinks)
 {
-    /// <summary>The UDP port of the tunnels.</summary>
+    /// <summary>The VXLAN UDP port.</summary>
     public ushort TunnelPort { get; init; } = 4789;
 
-    /// <summary>The largest packet in bytes that the link with <see cref="Address"/> transports.</summary>
+    /// <summary>The MTU, in bytes, of the link that has <see cref="Address"/>.</summary>
     public int LinkMtu { get; init; } = 1500;
 
-    /// <summary>The keys for encrypted networks. The first key encrypts.</summary>
+    /// <summary>The keys for encrypted networks, with the active encryption key first.</summary>
     public IReadOnlyList<VxlanKey> Keys { get; init; } = [];
 
-    /// <summary>The tasks of this node that stop. They get no new connections from this node, also before the managers know it.</summary>
+    /// <summary>
+    /// The local tasks that are stopping. This node routes no new connections to them, even before the managers are notified.
+    /// </summary>
     public ImmutableHashSet<string> StoppingTasks { get; init; } = [];
 
-    /// <summary>The services that will stop because they have no clients. New clients wait, also while tasks are ready.</summary>
+    /// <summary>The idle services that are about to scale to zero. New clients wait even if tasks are ready.</summary>
     public ImmutableHashSet<string> ClosedServices { get; init; } = [];
 
-    /// <summary>The DNS servers for names outside the networks.</summary>
+    /// <summary>The upstream DNS servers for external names.</summary>
     public IReadOnlyList<IPEndPoint> DnsServers { get; init; } = [];
 }

@@ -5,15 +5,14 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Replaces the parts of a new desired state that did not change by the objects of the last one. <see cref="HostNetworking"/> does not
-/// compare the content of the same object again.
+/// Reuses unchanged objects from the previous desired state, so that <see cref="HostNetworking"/> can skip them by reference equality.
 /// </summary>
 internal static class UnchangedParts
 {
     /// <summary>Reuses the unchanged parts.</summary>
-    /// <param name="last">The last desired state, or null.</param>
+    /// <param name="last">The previous desired state, or null.</param>
     /// <param name="current">The new desired state.</param>
-    /// <returns>The last desired state if nothing has changed. Otherwise the new one, with parts of the last one.</returns>
+    /// <returns>The previous state if nothing changed; otherwise, the new state with unchanged parts reused.</returns>
     public static HostNetworks Reuse(HostNetworks? last, HostNetworks current)
     {
         if (last is null)
@@ -39,7 +38,7 @@ internal static class UnchangedParts
             .. current.Services.Select(s => known.TryGetValue(s.Name, out OverlayService? old) && AreEqual(old, s) ? old : s),
         ];
 
-        // Records compare lists by reference. So the lists are compared separately, and all other properties together.
+        // Record equality compares lists by reference, so compare the lists separately from the other properties.
         bool isSame =
             services.SequenceEqual(last.Services, ReferenceEqualityComparer.Instance)
             && last.Subnets.SequenceEqual(current.Subnets)

@@ -8,10 +8,9 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Converts the ports that the managers sent to the published ports of this node. Each port leads to one service or task. Does no I/O. Use
-/// each instance for one desired state.
+/// Computes this node's published ports, mapping each to one service or task. Performs no I/O. Use a new instance for each desired state.
 /// </summary>
-/// <param name="problems">Receives the ports that are omitted, with the reason.</param>
+/// <param name="problems">Collects an explanation for each port that is skipped.</param>
 internal sealed class PublishedPortMapping(ICollection<string> problems)
 {
     private readonly HashSet<(IpvsProtocol, uint)> _ports = [];
@@ -21,7 +20,7 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
         var ports = new List<PublishedPort>();
         if (input.IsIngress)
         {
-            // The services of the network are in the same order as those of the input.
+            // network.Services is in the same order as input.Services.
             for (int i = 0; i < input.Services.Count; i++)
             {
                 foreach (PublishedServicePort port in input.Services[i].Service.Ports)
@@ -33,7 +32,7 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
 
         foreach (LocalTask task in input.TasksWithPorts)
         {
-            // Without access to the outside, the task can only reply to this node.
+            // Without a default route, the task can reply only to this node.
             bool canReply = network.Endpoints.Any(e => e.Name == task.Id && e.IsDefaultRoute);
             foreach (PortConfig port in task.Ports)
             {

@@ -4,13 +4,13 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>Tells users through the labels of the node which published ports do not work on its machine. Thread-safe.</summary>
+/// <summary>Uses node labels to report ports that could not be published on this machine. This class is thread-safe.</summary>
 internal sealed class UnpublishedPortLabels
 {
     private Action? _onNew;
     private Dictionary<string, string> _reported = [];
 
-    /// <summary>Creates the labels for a description of the node. Each value is the reason why the port does not work.</summary>
+    /// <summary>Creates labels for the node description. Each value explains why the port could not be published.</summary>
     public static Dictionary<string, string> Create(IReadOnlyList<UnpublishedPort> ports)
     {
         var labels = new Dictionary<string, string>();
@@ -23,13 +23,16 @@ internal sealed class UnpublishedPortLabels
         return labels;
     }
 
-    /// <summary>Sets what to call if another port does not work. Replaces the last callback.</summary>
+    /// <summary>Sets the callback to invoke when a new port fails, replacing any previous callback.</summary>
     public void Watch(Action onNew) => Volatile.Write(ref _onNew, onNew);
 
-    /// <summary>Compares the ports with the last call. Call it after each change of the kernel.</summary>
+    /// <summary>
+    /// Invokes the callback if a new port has failed since the last call. Call this after each kernel configuration change.
+    /// </summary>
     public void Report(IReadOnlyList<UnpublishedPort> ports)
     {
-        // A user who has just published the port waits for the result. The next regular description reports that a port works again.
+        // Report new failures immediately, because the user who published the port is waiting. Recoveries can wait for the next periodic
+        // node description.
         Dictionary<string, string> labels = Create(ports);
         Dictionary<string, string> before = Interlocked.Exchange(ref _reported, labels);
         if (labels.Keys.Except(before.Keys).Any())

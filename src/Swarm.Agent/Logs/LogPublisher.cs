@@ -13,14 +13,14 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Logs;
 
 /// <summary>
-/// The I/O adapter of <see cref="LogsMachine"/>. Reads the output of tasks and sends it to the manager. Runs only in the agent's mailbox.
+/// Performs I/O for <see cref="LogsMachine"/> by reading task output and sending it to the manager. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, Mailbox mailbox, ILogger logger)
 {
     private readonly SortedDictionary<string, Publication> _publications = new(StringComparer.Ordinal);
     private SessionConnection? _connection;
 
-    /// <summary>Reads the stream of log subscriptions until it ends.</summary>
+    /// <summary>Reads the log subscription stream until it closes.</summary>
     internal async Task<bool> FollowAsync(SessionConnection connection)
     {
         _connection = connection;
@@ -86,12 +86,12 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         string? error = null;
         try
         {
-            // After a start, the executor first removes the leftovers of old tasks. Until then, the task has no controller.
+            // At startup, the task has no controller until the executor has cleaned up after old tasks.
             await tasks.WhenControllerDecidedAsync(read.TaskId).WaitAsync(publication.End);
             ClusterTask? task = tasks.Assigned.FirstOrDefault(task => task.Id == read.TaskId);
             if (task is not null && tasks.LogSource(read.TaskId, out Mailbox? executorMailbox) is { } source)
             {
-                // A task that ended writes no more lines. If it never ran, a reader that follows it could wait forever.
+                // A finished task produces no more output, and following one that never ran could block forever.
                 LogSubscriptionOptions options = tasks.HasEnded(read.TaskId) ? read.Options.WithFollow(false) : read.Options;
                 using var guard = new CancellationGuard(e => LogReadFailed(logger, read.TaskId, e.Message), publication.End);
                 await executorMailbox!.RunAsync(async () =>
@@ -110,7 +110,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         }
         catch (Exception e)
         {
-            // The executor's code failed. The output of other tasks is not affected.
+            // An executor failure must not affect the output of other tasks.
             LogReadFailed(logger, read.TaskId, e.Message);
             error = e.Message;
         }
@@ -185,7 +185,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
     )]
     private static partial void LogSendFailed(ILogger logger, string subscriptionId, string reason);
 
-    // The stream of one subscription, and the readers that wait for space in its buffer.
+    // A subscription's outgoing stream and the readers waiting for buffer space.
     private sealed class Publication
     {
         private readonly CancellationTokenSource _end;
@@ -215,7 +215,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
             _end.Cancel();
             Call.Dispose();
 
-            // Without this call, the token of the session would keep a reference to each subscription.
+            // Dispose the linked source so that the session token does not keep every subscription alive.
             _end.Dispose();
         }
     }

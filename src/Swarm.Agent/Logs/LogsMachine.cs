@@ -8,11 +8,10 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Logs;
 
 /// <summary>
-/// Processes the log subscriptions of managers. For each subscription, finds the matching tasks on this node, buffers a limited number of
-/// their lines, and sends them in messages of limited size. Only one message per subscription is in flight. If a subscription follows the
-/// logs, later tasks are included. To end this, the manager sends the subscription again without the option <c>follow</c>. When all output
-/// was sent, the last message has the flag <c>close</c>, even if no task matched. So the manager knows that this node has no more lines.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// A deterministic state machine for log subscriptions, with no clock or I/O. Buffers a bounded number of lines from matching tasks and
+/// sends them in size-limited messages, one at a time per subscription. A subscription with <c>follow</c> set also picks up new tasks until
+/// the manager resends it without that option. A final <c>close</c> message, sent even if no task matched, tells the manager that this node
+/// has no more output. This class is not thread-safe.
 /// </summary>
 internal sealed class LogsMachine(SwarmAgentOptions options)
 {
@@ -31,9 +30,9 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     /// <summary>The number of active subscriptions.</summary>
     internal int Count => _subscriptions.Count;
 
-    /// <summary>Processes a message from the stream of subscriptions.</summary>
-    /// <param name="message">A new subscription, or the end of a subscription.</param>
-    /// <param name="tasks">The tasks on this node, ordered by id.</param>
+    /// <summary>Processes a message from the subscription stream.</summary>
+    /// <param name="message">The message that opens, updates or closes a subscription.</param>
+    /// <param name="tasks">The tasks on this node, ordered by ID.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Subscribed(SubscriptionMessage message, IEnumerable<ClusterTask> tasks)
     {
@@ -72,7 +71,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Adds a new task of this node to the subscriptions that follow the logs.</summary>
+    /// <summary>Adds a newly assigned task to the matching subscriptions that are following logs.</summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> TaskAdded(ClusterTask task)
     {
@@ -96,7 +95,9 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         }
     }
 
-    /// <summary>Ends the readers of a rejected task. It never ran, so it has no output, and executors do not report an end.</summary>
+    /// <summary>
+    /// Marks a rejected task's readers as finished. The task never ran, so its executor will not signal the end of its output.
+    /// </summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> TaskRejected(string taskId)
     {
@@ -111,7 +112,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Adds a line that a reader has read, and restores its line break if it had one.</summary>
+    /// <summary>Buffers a log line, restoring its line break if it had one.</summary>
     /// <param name="task">The task that wrote the line.</param>
     /// <param name="isFull">True if the reader must wait for <see cref="LogsOutput.Resume"/> before it adds another line.</param>
     /// <returns>The actions to execute, in order.</returns>
@@ -158,7 +159,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Processes the end of a reader: the output of the task ended, or reading failed.</summary>
+    /// <summary>Handles a reader that has failed or reached the end of the task's output.</summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> ReaderEnded(string subscriptionId, string taskId, string? error = null)
     {
@@ -175,7 +176,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>The message in flight was sent.</summary>
+    /// <summary>Records that the in-flight message has been sent.</summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Sent(string subscriptionId)
     {
@@ -196,7 +197,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Removes a subscription after its stream failed. The manager can create a new one.</summary>
+    /// <summary>Removes a subscription whose stream has failed. The manager may create a new one.</summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Failed(string subscriptionId)
     {
@@ -208,7 +209,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Removes all subscriptions, because the session ended.</summary>
+    /// <summary>Removes all subscriptions when the session is lost.</summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> SessionLost()
     {
@@ -284,7 +285,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         }
     }
 
-    // The estimated size of a line in a message without its data: ids, timestamp and encoding.
+    // Estimated per-line overhead in bytes for IDs, the timestamp and encoding.
     private const int LineOverhead = 128;
 
     private sealed class Subscription(SubscriptionMessage message)
@@ -313,21 +314,21 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 }
 
-/// <summary>An action of <see cref="LogsMachine"/>. Execute the actions in the given order.</summary>
+/// <summary>An action requested by <see cref="LogsMachine"/>. Actions must be executed in order.</summary>
 internal abstract record LogsOutput
 {
-    /// <summary>Open the stream that sends the lines of a subscription.</summary>
+    /// <summary>Open the subscription's outgoing log stream.</summary>
     internal sealed record Open(string SubscriptionId) : LogsOutput;
 
-    /// <summary>Read the output of a task. Then call <see cref="LogsMachine.ReaderEnded"/>.</summary>
+    /// <summary>Read a task's output, then call <see cref="LogsMachine.ReaderEnded"/>.</summary>
     internal sealed record Read(string SubscriptionId, string TaskId, LogSubscriptionOptions Options) : LogsOutput;
 
-    /// <summary>Send a message. Then call <see cref="LogsMachine.Sent"/>.</summary>
+    /// <summary>Send a message, then call <see cref="LogsMachine.Sent"/>.</summary>
     internal sealed record Send(string SubscriptionId, PublishLogsMessage Message) : LogsOutput;
 
-    /// <summary>The buffer has space again: continue the waiting readers of the subscription.</summary>
+    /// <summary>Resume the readers that are waiting for buffer space.</summary>
     internal sealed record Resume(string SubscriptionId) : LogsOutput;
 
-    /// <summary>Stop all readers of the subscription and close its stream. If <c>AtOnce</c> is false, first complete the stream.</summary>
+    /// <summary>Stop the subscription's readers and close its stream, gracefully unless <c>AtOnce</c> is true.</summary>
     internal sealed record Close(string SubscriptionId, bool AtOnce) : LogsOutput;
 }

@@ -9,8 +9,8 @@ using Swarm.Core;
 namespace Swarm.Agent.Requests;
 
 /// <summary>
-/// Receives the requests of clients from the manager: measurements and images. Opens the stream again after
-/// each error. Runs only in the agent's mailbox.
+/// Receives usage and image requests that the manager relays from clients, reopening the stream after errors. Runs only in the agent's
+/// mailbox.
 /// </summary>
 internal sealed partial class RequestFollower(
     SwarmAgentOptions options,
@@ -21,7 +21,7 @@ internal sealed partial class RequestFollower(
     ILogger logger
 )
 {
-    /// <summary>Reads the requests until the session ends. Errors do not end the session.</summary>
+    /// <summary>Reads requests for the lifetime of the session. Errors do not close the session.</summary>
     internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosedAsync(connection, manager));
 
     private async Task FollowUntilClosedAsync(SessionConnection connection, string manager)
@@ -37,7 +37,7 @@ internal sealed partial class RequestFollower(
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
-                // The manager is a SwarmKit manager, or older than this node.
+                // SwarmKit managers and older managers do not support this call.
                 return;
             }
             catch (Exception e) when (e is RpcException or OperationCanceledException or ObjectDisposedException)
@@ -78,7 +78,7 @@ internal sealed partial class RequestFollower(
                     load.SetServices(request.ScaledServices.Services);
                     break;
                 default:
-                    // A newer manager can have more kinds of requests.
+                    // Ignore unknown request types from newer managers.
                     break;
             }
         }

@@ -10,9 +10,8 @@ using Swarm.Core;
 namespace Swarm.Agent.Nodes;
 
 /// <summary>
-/// Connects the networks of the node with the managers. If a call fails, the error is logged and the agent continues. No method waits long
-/// for networks that do not respond. Runs only in the agent's mailbox. The code of the networks runs in another mailbox, because it can
-/// block.
+/// Connects the node's networking to the managers, logging failures and limiting waits so that the agent keeps running. Runs only in the
+/// agent's mailbox. Networking code may block, so it runs in a separate mailbox.
 /// </summary>
 internal sealed partial class AgentNetworks
 {
@@ -26,11 +25,11 @@ internal sealed partial class AgentNetworks
     private int _reconciling;
     private Task _configured = Task.CompletedTask;
 
-    /// <summary>Creates the object.</summary>
-    /// <param name="options">The options. Without networks, all methods of this class do nothing.</param>
-    /// <param name="mailbox">The mailbox of the agent.</param>
-    /// <param name="networksMailbox">Runs the code of the networks.</param>
-    /// <param name="logger">Receives errors.</param>
+    /// <summary>Initializes a new instance.</summary>
+    /// <param name="options">The agent options. If no networks are configured, all methods do nothing.</param>
+    /// <param name="mailbox">The agent's mailbox.</param>
+    /// <param name="networksMailbox">The mailbox that runs networking code.</param>
+    /// <param name="logger">The logger.</param>
     internal AgentNetworks(SwarmAgentOptions options, Mailbox mailbox, Mailbox networksMailbox, ILogger logger)
     {
         _networks = options.Networks is { } networks
@@ -41,29 +40,29 @@ internal sealed partial class AgentNetworks
         _description = new LatestValue<NodeDescription>(ReadDescriptionAsync);
     }
 
-    /// <summary>Called when the networks have removed the connections of old tasks.</summary>
+    /// <summary>Called after stale network attachments have been cleaned up.</summary>
     internal Action OnReconciled { get; init; } = static () => { };
 
     /// <summary>
-    /// Gets whether tasks can use the networks. False while the networks remove the connections of old tasks, because they could also
-    /// remove new ones.
+    /// Gets whether tasks can join networks. They cannot during cleanup of stale attachments, which could remove new ones too.
     /// </summary>
     internal bool IsReady => _reconciling == 0;
 
-    /// <summary>The reason why the networks could not describe themselves. Empty if they could. Any thread can read it.</summary>
+    /// <summary>Gets the error from describing the networks, or an empty string on success. Can be read from any thread.</summary>
     internal string Problem { get; private set; } = "";
 
-    /// <summary>Describes what the networks add to the node. After an error, <see cref="Problem"/> has the reason.</summary>
-    /// <param name="limit">Ends the wait for the networks. Then their previous description is used.</param>
-    /// <returns>The description. Empty if the agent has no networks. Null if they have not described themselves yet.</returns>
+    /// <summary>Gets the networking part of the node description. Errors are reported in <see cref="Problem"/>.</summary>
+    /// <param name="limit">Cancels the wait, in which case the previous description is returned.</param>
+    /// <returns>The description, or null if none is available yet. It is empty if the agent has no networks.</returns>
     internal Task<NodeDescription?> DescribeAsync(CancellationToken limit) =>
         _networks is null ? Task.FromResult<NodeDescription?>(new NodeDescription()) : _description.GetAsync(limit);
 
-    /// <summary>Removes the connections of unknown tasks.</summary>
-    /// <param name="knownTaskIds">The ids of all tasks that the agent knows. Null if it does not know its tasks yet.</param>
-    /// <param name="stopping">Cancelled when the agent stops.</param>
+    /// <summary>Removes the network attachments of unknown tasks.</summary>
+    /// <param name="knownTaskIds">The IDs of the agent's tasks, or null if they are not known yet.</param>
+    /// <param name="stopping">A token that is canceled when the agent stops.</param>
     /// <returns>
-    /// Completes when they are removed, or after <see cref="SwarmAgentOptions.RpcTimeout"/>. Then <see cref="IsReady"/> is false.
+    /// A task that completes when cleanup finishes or <see cref="SwarmAgentOptions.RpcTimeout"/> elapses. <see cref="IsReady"/> remains
+    /// false until cleanup finishes.
     /// </returns>
     internal Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken stopping) =>
         LimitedWait.ForAllAsync([RemoveUnknownAsync(knownTaskIds, stopping)], _timeout, _mailbox.Time);
@@ -82,14 +81,14 @@ internal sealed partial class AgentNetworks
             )
         );
 
-    /// <summary>Waits until the networks have processed the changes sent so far.</summary>
-    /// <returns>Completes at the latest <see cref="SwarmAgentOptions.RpcTimeout"/> after the last change.</returns>
+    /// <summary>Waits for pending network changes to be processed.</summary>
+    /// <returns>A task that completes within <see cref="SwarmAgentOptions.RpcTimeout"/> of the last change.</returns>
     internal Task WhenConfiguredAsync() => _configured;
 
-    /// <summary>Reads the content of the networks until the session ends. Errors do not end the session.</summary>
+    /// <summary>Streams network state for the lifetime of the session. Errors do not close the session.</summary>
     internal void Follow(SessionConnection connection)
     {
-        // Starts in a separate mailbox turn. Then the settings of the node, which the session has just received, are already in the queue.
+        // Defer to a later mailbox turn so that the node settings just received are queued first.
         if (_networks is not null)
         {
             _mailbox.Post(() => FollowWhenConfiguredAsync(connection));
@@ -149,11 +148,11 @@ internal sealed partial class AgentNetworks
         }
         catch (Exception) when (connection.Closed.IsCancellationRequested)
         {
-            // The session has ended, so the calls in progress have failed.
+            // In-flight calls are expected to fail when the session closes.
         }
     }
 
-    // Returns the error text, or an empty string for success.
+    // Returns the error message, or an empty string on success.
     private Task<string> CallAsync(string what, Func<INodeNetworks, CancellationToken, Task> call, TimeSpan timeout) =>
         _networks?.CallAsync(what, call, timeout) ?? Task.FromResult("");
 

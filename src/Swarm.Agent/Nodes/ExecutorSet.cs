@@ -11,9 +11,9 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Nodes;
 
 /// <summary>
-/// Combines the executors of the node. Merges their descriptions into one, and sends them the changes from the manager one after the other.
-/// If an executor throws, the error is logged and the other executors continue. No method waits long for an executor that does not respond.
-/// Runs only in the agent's mailbox. The code of each executor runs in another mailbox, because it can block.
+/// Merges the executors' node descriptions and forwards manager updates to them in order. Exceptions are logged and waits are bounded so
+/// that one executor cannot hold up the others. Runs only in the agent's mailbox. Executor code may block, so it runs in separate
+/// mailboxes.
 /// </summary>
 internal sealed partial class ExecutorSet(
     SwarmAgentOptions options,
@@ -23,8 +23,8 @@ internal sealed partial class ExecutorSet(
     ILogger logger
 )
 {
-    // A busy machine can need longer than one description of the node may take. Then the call continues, and the next description uses its
-    // result.
+    // A multiple of the RPC timeout. On a busy machine the call may outlast the wait for a node description, in which case the next
+    // description uses its result.
     private const int DescribeTimeouts = 3;
 
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
@@ -45,39 +45,35 @@ internal sealed partial class ExecutorSet(
     private Task _configured = Task.CompletedTask;
     private Node? _stored;
 
-    /// <summary>
-    /// Called if the problem of an executor changes. The arguments are the runtime name and the error message, or "" for success.
-    /// </summary>
+    /// <summary>Called when an executor's problem changes, with the runtime name and the error message (empty on success).</summary>
     internal Action<string, string> OnProblemChanged { get; init; } = static (_, _) => { };
 
-    /// <summary>Called when an executor has removed the leftovers of old tasks. Now it can get tasks.</summary>
+    /// <summary>Called when an executor has finished cleaning up old tasks and can accept new ones.</summary>
     internal Action OnReconciled { get; init; } = static () => { };
 
-    /// <summary>Gets the ids of the agent's current tasks, whose work a retried cleanup must keep.</summary>
+    /// <summary>Gets the IDs of the agent's current tasks, which a cleanup retry must preserve.</summary>
     internal required Func<IEnumerable<string>> GetTaskIds { get; init; }
 
     /// <summary>
-    /// Describes what the networks add to the node. The token ends the wait for them. Returns null if they have not described themselves yet.
+    /// Returns the networking part of the node description, or null if it is not available yet. The token cancels the wait.
     /// </summary>
     internal Func<CancellationToken, Task<NodeDescription?>> DescribeNetworks { get; init; } =
         static _ => Task.FromResult<NodeDescription?>(new NodeDescription());
 
-    /// <summary>
-    /// Describes the storage plugins of the node. The token ends the wait for them. Returns null if the agent has none.
-    /// </summary>
+    /// <summary>Describes the node's storage plugins, or returns null if there are none. The token cancels the wait.</summary>
     internal Func<CancellationToken, Task<NodeDescription?>> DescribeVolumes { get; init; } =
         static _ => Task.FromResult<NodeDescription?>(null);
 
-    /// <summary>Returns why the node cannot run new tasks now, or an empty string.</summary>
+    /// <summary>Returns the reason the node cannot currently run new tasks, or an empty string if it can.</summary>
     internal Func<string> Problem { get; init; } = static () => "";
 
     /// <summary>
-    /// Describes the node. If an executor fails or does not respond in time, its previous description is used. The wait for networks and
-    /// storage plugins has the same limit.
+    /// Describes the node, reusing an executor's previous description if it fails or times out. The same timeout applies to networks and
+    /// storage plugins.
     /// </summary>
     /// <returns>
-    /// The description. What is not known since the start of the agent is as the managers stored it. Null if the agent does not know this
-    /// either, because it had no session yet. Then the managers keep what they stored.
+    /// The description, with missing parts filled in from the managers' stored copy. If that copy is needed but has not been received yet,
+    /// the result is null and the managers keep their copy.
     /// </returns>
     internal async Task<NodeDescription?> DescribeAsync()
     {
@@ -128,14 +124,14 @@ internal sealed partial class ExecutorSet(
         }
     }
 
-    /// <summary>Stops and removes what unknown tasks left behind. Failures are retried in the background, with backoff.</summary>
-    /// <param name="knownTaskIds">The ids of all tasks that the agent knows.</param>
+    /// <summary>Stops and removes resources left behind by unknown tasks. Failures are retried in the background with backoff.</summary>
+    /// <param name="knownTaskIds">The IDs of all tasks known to the agent.</param>
     /// <param name="stopping">
-    /// Cancelled when the agent stops. Otherwise an executor that is still busy could remove the tasks of the next agent.
+    /// A token that is canceled when the agent stops, so that a slow cleanup cannot remove the next agent's tasks.
     /// </param>
     /// <returns>
-    /// Completes when all executors have ended this, or after <see cref="SwarmAgentOptions.RpcTimeout"/>. Then <see cref="IsReady"/> is
-    /// false for the executors that are still busy.
+    /// A task that completes when all executors finish or <see cref="SwarmAgentOptions.RpcTimeout"/> elapses. <see cref="IsReady"/> remains
+    /// false for executors that are still busy.
     /// </returns>
     internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) =>
         LimitedWait.ForAllAsync(
@@ -144,19 +140,17 @@ internal sealed partial class ExecutorSet(
             mailbox.Time
         );
 
-    /// <summary>Gets whether an executor can get tasks. False while it removes old tasks, because it could also remove new ones.</summary>
+    /// <summary>Determines whether an executor can accept tasks. It cannot during cleanup, which could remove new tasks too.</summary>
     internal bool IsReady(MonitoredExecutor executor) => !_reconciling.Contains(executor.Name);
 
-    /// <summary>
-    /// Gives the executors the id and the name of the node before the first task continues, because there may be no session yet.
-    /// </summary>
+    /// <summary>Passes the node's ID and name to the executors before any task resumes, because there may be no session yet.</summary>
     internal Task ConfigureOwnNodeAsync()
     {
         Configure(new Node { Id = options.NodeId, Description = DescribeAgent() });
         return WhenConfiguredAsync();
     }
 
-    /// <summary>Applies the node as the managers stored it.</summary>
+    /// <summary>Applies the node object received from the managers.</summary>
     internal void NodeChanged(Node node)
     {
         _stored = node;
@@ -168,8 +162,8 @@ internal sealed partial class ExecutorSet(
 
     /// <summary>Waits until all executors have processed the changes sent so far.</summary>
     /// <returns>
-    /// Completes at the latest <see cref="SwarmAgentOptions.RpcTimeout"/> after the last change. So an executor that does not respond does
-    /// not stop the tasks of other executors.
+    /// A task that completes within <see cref="SwarmAgentOptions.RpcTimeout"/> of the last change, so that an unresponsive executor cannot
+    /// block other executors' tasks.
     /// </returns>
     internal Task WhenConfiguredAsync() => _configured;
 
@@ -194,7 +188,7 @@ internal sealed partial class ExecutorSet(
         string problem = Problem();
         if (problem.Length == 0 && Array.Find(_entries, static entry => entry.Problem is { Length: > 0 }) is { } failed)
         {
-            // The scheduler then prefers other nodes. If there are none, the tasks wait here and show the reason.
+            // Reporting a problem makes the scheduler prefer other nodes. If there are none, tasks wait here and show the reason.
             problem = $"the executor '{failed.Name}' does not work: {failed.Problem}";
         }
         else if (problem.Length == 0 && _reconciling.Min is { } busy)
@@ -267,7 +261,7 @@ internal sealed partial class ExecutorSet(
 
         public PluginCalls<IExecutor> Calls => calls;
 
-        /// <summary>Reads <see cref="Description"/>. Its value is the error text, or "" for success.</summary>
+        /// <summary>Refreshes <see cref="Description"/>, yielding the error message or an empty string on success.</summary>
         public LatestValue<string> Describing =>
             field ??= new(async () =>
                 await calls.CallAsync(
@@ -284,13 +278,13 @@ internal sealed partial class ExecutorSet(
         /// <summary>The last reported value of <see cref="Describing"/>.</summary>
         public string? Problem { get; set; }
 
-        /// <summary>Why the latest cleanup of old tasks failed. Empty if it did not.</summary>
+        /// <summary>The error from the latest cleanup of old tasks, or an empty string on success.</summary>
         public string CleanupProblem { get; set; } = "";
 
         /// <summary>The last reported result of <see cref="FindProblem"/>.</summary>
         public string? ReportedProblem { get; set; }
 
-        /// <summary>Gets the most fundamental problem. Empty if there is none, and null if nothing is known yet.</summary>
+        /// <summary>Returns the most fundamental problem, an empty string if there is none, or null if nothing is known yet.</summary>
         public string? FindProblem()
         {
             string? described = Description?.Engine?.Labels.GetValueOrDefault(NodeProblems.Label);

@@ -4,16 +4,15 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Nodes;
 
-/// <summary>Merges the descriptions that several executors give of one node.</summary>
+/// <summary>Merges the node descriptions from multiple executors.</summary>
 internal static class NodeDescriptions
 {
     /// <summary>
-    /// Merges descriptions. Host name, platform, engine version, CPU and memory come from the first description that contains the value. If
-    /// the node runs containers, the platform comes from the executor of the containers, because images are selected by this value.
-    /// Plugins, labels and generic resources of all descriptions are combined. If several descriptions list the same kind of generic
-    /// resource, the first one counts. Plugins are sorted by type and name.
+    /// Merges descriptions, taking the first available host name, platform, engine version, CPU and memory values. The container executor's
+    /// platform takes precedence because it determines image selection. Plugins, labels and generic resources are combined; for each
+    /// resource kind, the first description wins. Plugins are sorted by type and name.
     /// </summary>
-    /// <param name="descriptions">The descriptions in order of preference. They are not changed.</param>
+    /// <param name="descriptions">The descriptions, in order of precedence. They are not modified.</param>
     /// <returns>A new description.</returns>
     public static NodeDescription Merge(IEnumerable<NodeDescription> descriptions)
     {

@@ -5,24 +5,24 @@ using Swarm.Core;
 namespace Swarm.Agent.Nodes;
 
 /// <summary>
-/// Calls an executor or the networks of the node. Their code runs in another mailbox, because it can block. If it throws, the error is logged
-/// and the agent continues. Use it only in the agent's mailbox.
+/// Calls an executor or networking plugin in a separate mailbox, because it may block. Exceptions are logged instead of propagated. Use
+/// this class only in the agent's mailbox.
 /// </summary>
-/// <param name="plugin">The executor or the networks.</param>
-/// <param name="pluginMailbox">Runs the code of the plugin.</param>
-/// <param name="time">The clock of the agent.</param>
-/// <param name="logFailure">Receives what the call should have done, and the reason why it failed.</param>
+/// <param name="plugin">The executor or networking plugin.</param>
+/// <param name="pluginMailbox">The mailbox that runs plugin code.</param>
+/// <param name="time">The agent's clock.</param>
+/// <param name="logFailure">Logs the attempted operation and the reason it failed.</param>
 internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvider time, Action<string, string> logFailure)
 {
     private readonly SortedDictionary<string, (string Reason, Action Retry)> _failed = new(StringComparer.Ordinal);
 
-    /// <summary>Describes a change whose latest attempt failed. Empty if there is none.</summary>
+    /// <summary>Gets a description of a change whose latest attempt failed, or an empty string if there is none.</summary>
     internal string Problem => _failed.Select(static failed => $"could not {failed.Key}: {failed.Value.Reason}").FirstOrDefault("");
 
-    /// <summary>Completes when the plugin has processed all changes so far.</summary>
+    /// <summary>Gets a task that completes when the plugin has processed all queued changes.</summary>
     internal Task Changes { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Sends a change after all earlier changes.</summary>
+    /// <summary>Queues a change behind all earlier ones.</summary>
     internal void Change(string what, Func<T, CancellationToken, Task> call, TimeSpan timeout) =>
         Changes = CallAfterAsync(Changes, what, call, timeout);
 
@@ -35,8 +35,8 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
         }
     }
 
-    /// <summary>Calls the plugin now.</summary>
-    /// <returns>The error text, or an empty string for success.</returns>
+    /// <summary>Calls the plugin without waiting for queued changes.</summary>
+    /// <returns>The error message, or an empty string on success.</returns>
     internal async Task<string> CallAsync(string what, Func<T, CancellationToken, Task> call, TimeSpan timeout)
     {
         using var end = new CancellationTokenSource(timeout, time);

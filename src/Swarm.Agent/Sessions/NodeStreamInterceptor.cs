@@ -8,12 +8,12 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Agent.Sessions;
 
 /// <summary>
-/// Makes the calls <c>NodeRequests.Follow</c> and <c>Networks.Follow</c> of one session on one stream. If one of them ends, both end, and
-/// their callers open them again. Thread-safe.
+/// Multiplexes a session's <c>NodeRequests.Follow</c> and <c>Networks.Follow</c> calls over one stream. Closing either closes both, and
+/// their callers reopen them. This class is thread-safe.
 /// </summary>
-/// <param name="manager">Calls the manager.</param>
-/// <param name="mailbox">Reads the stream.</param>
-/// <param name="closed">Cancelled when the session ends.</param>
+/// <param name="manager">The invoker for calls to the manager.</param>
+/// <param name="mailbox">The mailbox in which the stream is read.</param>
+/// <param name="closed">A token that is canceled when the session closes.</param>
 #pragma warning disable CA1001 // The callers dispose the shared call, and the end of the session cancels it.
 internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox, CancellationToken closed) : Interceptor
 #pragma warning restore CA1001
@@ -51,12 +51,12 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
         return new(part, part, Task.FromResult(Metadata.Empty), GetStatus, GetTrailers, call.Dispose);
     }
 
-    // The callers get the status from the exception of their reader.
+    // Callers get the real status from the exception that their reader throws.
     private static Status GetStatus() => Status.DefaultSuccess;
 
     private static Metadata GetTrailers() => Metadata.Empty;
 
-    // Null if the leader has no shared stream.
+    // Returns null if the leader does not support the shared stream.
     private SharedCall? GetCall()
     {
         lock (_gate)
@@ -108,7 +108,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
             }
             catch (Exception e) when (e is RpcException or InvalidOperationException or IOException or OperationCanceledException)
             {
-                // The call has ended. The reader gets the reason.
+                // The call has already closed, and the reader will report why.
             }
         }
 
@@ -149,7 +149,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
                 return Networks.DeliverAsync(changes, _closed);
             }
 
-            // A newer manager can have more parts.
+            // Ignore unknown message types from newer managers.
             return response.Request is { } request ? Requests.DeliverAsync(request, _closed) : Task.CompletedTask;
         }
 

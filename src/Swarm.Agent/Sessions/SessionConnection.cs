@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Agent.Sessions;
 
-/// <summary>The connection to a manager for one attempt to hold a session. Runs only in the agent's mailbox.</summary>
+/// <summary>The manager connection for one session attempt. Runs only in the agent's mailbox.</summary>
 internal sealed class SessionConnection(int epoch, IRpcConnection connection, Action<SessionInput> onInput) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _end = new();
@@ -17,7 +17,7 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
 
     internal string SessionId { get; set; } = "";
 
-    /// <summary>The request of the newest session stream.</summary>
+    /// <summary>The request that opened the most recent session stream.</summary>
     internal SessionRequest? LatestRequest { get; set; }
 
     internal CallInvoker Invoker { get; private set; } = connection.Invoker;
@@ -32,16 +32,18 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
 
     internal Api.Ext.NodeRequests.NodeRequestsClient Requests => new(Invoker);
 
-    /// <summary>Cancelled when the session ends.</summary>
+    /// <summary>Gets a token that is canceled when the session closes.</summary>
     internal CancellationToken Closed => _end.Token;
 
     internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) =>
         new(epoch, connection, onInput);
 
-    /// <summary>Lets the requests for the node and the content of its networks share one stream.</summary>
+    /// <summary>Multiplexes node requests and network state over one stream.</summary>
     internal void ShareStream(Mailbox mailbox) => Invoker = Invoker.Intercept(new NodeStreamInterceptor(Invoker, mailbox, Closed));
 
-    /// <summary>Closes the former session stream, because the manager has accepted this one. SwarmKit managers leave it open.</summary>
+    /// <summary>
+    /// Switches to a session stream that the manager has accepted and closes the previous one, which SwarmKit managers leave open.
+    /// </summary>
     internal void UseStream(IDisposable stream)
     {
         if (_stream != stream)
@@ -55,7 +57,7 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
     internal void PartEnded(SessionPart part, StatusCode status, string detail, string? errorReason = null) =>
         onInput(new SessionInput.PartEnded(epoch, part, status, detail, errorReason));
 
-    /// <summary>Ends the session, because the manager did not accept the statuses of tasks.</summary>
+    /// <summary>Fails the session because the manager did not accept a task status report.</summary>
     internal void ReportFailed(Status status) => PartEnded(SessionPart.Report, status.StatusCode, status.Detail);
 
     internal void Report(SessionInput input) => onInput(input);

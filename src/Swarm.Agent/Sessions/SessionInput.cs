@@ -5,8 +5,7 @@ using Swarm.Api;
 namespace Swarm.Agent.Sessions;
 
 /// <summary>
-/// An input of <see cref="SessionMachine"/>. Each attempt to open a session has its own epoch number. Inputs with an older epoch are
-/// ignored.
+/// An input to <see cref="SessionMachine"/>. Each session attempt has a new epoch number, and inputs from earlier epochs are ignored.
 /// </summary>
 internal abstract record SessionInput
 {
@@ -16,7 +15,7 @@ internal abstract record SessionInput
     /// <summary>The agent stopped.</summary>
     internal sealed record Stopped : SessionInput;
 
-    /// <summary>The time <see cref="SessionMachine.NextDue"/> was reached.</summary>
+    /// <summary>The timer for <see cref="SessionMachine.NextDue"/> fired.</summary>
     /// <param name="MaySleep">True if the manager needs no heartbeats until <see cref="Woken"/>.</param>
     internal sealed record Ticked(bool MaySleep = false) : SessionInput;
 
@@ -26,13 +25,13 @@ internal abstract record SessionInput
     /// <summary>The node's certificate was renewed. Open a new connection and keep the session.</summary>
     internal sealed record Reopen : SessionInput;
 
-    /// <summary>There are more managers. If the agent waits before the next attempt, the attempt starts now.</summary>
+    /// <summary>New managers were discovered. Any pending retry starts immediately.</summary>
     internal sealed record ManagersAdded(IReadOnlyList<string> Addresses) : SessionInput;
 
-    /// <summary>This manager can open a session now. If the agent has none, it ends its backoff, and tries this manager next.</summary>
+    /// <summary>A manager is ready to accept sessions. An agent without a session skips its backoff and tries this manager next.</summary>
     internal sealed record ManagerReady(string Address) : SessionInput;
 
-    /// <summary>The node was described. The description is null if a part of the node has not described itself yet.</summary>
+    /// <summary>The node description was read. It is null if a component has not supplied its part yet.</summary>
     internal sealed record Described(NodeDescription? Description) : SessionInput;
 
     /// <summary>A message arrived on the session stream.</summary>
@@ -41,7 +40,7 @@ internal abstract record SessionInput
     /// <summary>The manager acknowledged a heartbeat.</summary>
     internal sealed record HeartbeatAcknowledged(int Epoch, TimeSpan Period) : SessionInput;
 
-    /// <summary>A stream or call of the session ended, with or without an error.</summary>
+    /// <summary>One of the session's streams or calls completed or failed.</summary>
     internal sealed record PartEnded(int Epoch, SessionPart Part, StatusCode Status, string Detail, string? ErrorReason = null)
         : SessionInput;
 }
@@ -54,12 +53,12 @@ internal enum SessionPart
 
     Heartbeat,
 
-    /// <summary>The stream of log subscriptions.</summary>
+    /// <summary>The log subscription stream.</summary>
     Subscriptions,
 
-    /// <summary>The stream of assignments.</summary>
+    /// <summary>The assignment stream.</summary>
     Assignments,
 
-    /// <summary>A report of task statuses.</summary>
+    /// <summary>A task status report.</summary>
     Report,
 }

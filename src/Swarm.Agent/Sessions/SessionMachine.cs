@@ -10,27 +10,26 @@ using Swarm.Rpc;
 namespace Swarm.Agent.Sessions;
 
 /// <summary>
-/// Keeps a session with one of the managers. Selects the manager, sends heartbeats, and reports changes of the node, the managers, the root
-/// certificates and the keys. Each attempt has its own epoch number and one connection. It first opens the session stream. After the first
-/// message, it sends a heartbeat and opens the streams of log subscriptions and assignments. If any stream ends, the attempt ends. The next
-/// attempt starts after a random delay. The limit of this delay grows with each failure. Deterministic state machine without clock or I/O.
-/// Not thread-safe.
+/// Maintains a session by selecting a manager, sending heartbeats and reporting changes to the node, managers, root certificates and keys.
+/// Each attempt has a new epoch and connection. It opens the session stream and, after the first message, sends a heartbeat and opens the
+/// log subscription and assignment streams. If any stream closes, the attempt is retried with exponential backoff and jitter. This state
+/// machine is deterministic, uses no clock or I/O, and is not thread-safe.
 /// </summary>
 internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker managers, SeededRandom random)
 {
-    // The leader replaces the tasks inside this program if the node is away for one second. So the node must return quickly after it
-    // has lost a session that worked.
+    // A session that lasts this long resets the backoff. The node must reconnect quickly because the leader replaces in-process tasks after
+    // a one-second absence.
     private static readonly TimeSpan WorkingSession = TimeSpan.FromSeconds(1);
 
-    // A new leader waits six heartbeat periods for a node. The delays between the attempts on all managers may use two of them. The rest is
-    // for the timeouts of silent managers.
+    // A new leader waits six heartbeat periods for a node. Backoff across all managers may use two, leaving the rest for unresponsive
+    // managers to time out.
     private const int PeriodsPerRound = 2;
 
     private const int DescriptionIntervalsAsleep = 3;
 
     private readonly List<SessionOutput> _outputs = [];
 
-    // The addresses that have failed since a session last opened. The oldest failure is first.
+    // Addresses that have failed since a session last opened, oldest failure first.
     private readonly List<string> _failed = [];
 
     private Phase _phase = Phase.Stopped;
@@ -45,14 +44,14 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private bool _reopen;
     private bool _isAsleep;
 
-    // The times of the next actions. Null means that no action is planned.
+    // When each action is due, or null if it is not scheduled.
     private DateTimeOffset? _retryAt;
     private DateTimeOffset? _responseDeadline;
     private DateTimeOffset? _heartbeatAt;
     private DateTimeOffset? _heartbeatDeadline;
     private DateTimeOffset? _describeAt;
 
-    // The values that were reported last. Only changes are reported.
+    // The last reported values, kept to detect changes.
     private Node? _node;
     private IReadOnlyList<WeightedPeer> _peers = [];
     private IReadOnlyList<EncryptionKey> _keys = [];
@@ -67,7 +66,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         Open,
     }
 
-    /// <summary>The time of the next <see cref="SessionInput.Ticked"/>. Null if no timer is needed.</summary>
+    /// <summary>Gets when the next <see cref="SessionInput.Ticked"/> is due, or null if no timer is needed.</summary>
     internal DateTimeOffset? NextDue =>
         Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
 
@@ -77,16 +76,16 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     internal bool HasStableDescription { get; init; }
 
     /// <summary>
-    /// The timeout of a heartbeat. Large clusters have longer periods. Their nodes wait longer, because a new connection costs a busy
-    /// manager much more than a late heartbeat.
+    /// Gets the heartbeat timeout. It grows with the heartbeat period in large clusters, because a reconnect costs a busy manager far more
+    /// than a late heartbeat.
     /// </summary>
     internal TimeSpan HeartbeatTimeout => _period * 0.75 > options.RpcTimeout ? _period * 0.75 : options.RpcTimeout;
 
-    /// <summary>The id of the current or previous session. Empty if there was none.</summary>
+    /// <summary>Gets the ID of the current or previous session, or an empty string if there is none.</summary>
     internal string SessionId => _sessionId;
 
     /// <summary>Processes one input.</summary>
-    /// <param name="input">What happened.</param>
+    /// <param name="input">The input to process.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<SessionOutput> Step(SessionInput input, DateTimeOffset now)
     {
@@ -179,12 +178,12 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     private void OnManagersAdded(IReadOnlyList<string> addresses, DateTimeOffset now)
     {
-        // They do not wait for their turn. But the manager of the last attempt must not keep the agent from all others.
+        // Make these managers eligible immediately, except for the one just tried, which could otherwise starve the rest.
         _failed.RemoveAll(address => addresses.Contains(address) && address != _manager?.Address);
         EndBackoff(now);
     }
 
-    // An attempt that has begun continues. If it reached the leader after the next one, it would replace the new session.
+    // Let an in-flight attempt finish. If abandoned, it could reach the leader late and replace the new session.
     private void OnManagerReady(string address, DateTimeOffset now)
     {
         _readyManager = new ManagerPeer("", address);
@@ -218,20 +217,21 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         }
         else if (_phase == Phase.Open && _reopen)
         {
-            // The session keeps its id. It also keeps its manager, because another manager may not respond.
+            // Keep the session ID and stay with the same manager, since another one might not respond.
             CloseAttempt();
             Open(description, _manager, now);
         }
         else if (_phase == Phase.Open && !Equals(description, _lastDescription))
         {
-            // The manager accepts a description only on a new stream. The old stream stays open until then, so the node stays READY.
+            // The manager accepts a description only on a new stream. Keep the old one open in the meantime so that the node stays READY.
             _lastDescription = description;
             _responseDeadline = now + options.RpcTimeout;
             _outputs.Add(new SessionOutput.ReplaceStream(_epoch, _sessionId, description));
         }
     }
 
-    // Without a leader, all managers fail. A random choice could then miss the one that works again, until the node is DOWN.
+    // Use round-robin once all managers have failed, as they do without a leader. Random picks could keep missing the one that recovers
+    // until the node is marked DOWN.
     private ManagerPeer? PickNext()
     {
         ManagerPeer[] failed =
@@ -281,7 +281,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             _responseDeadline = null;
             if (message.SessionId != _sessionId)
             {
-                // The other streams belong to the former session.
+                // The other streams still belong to the previous session.
                 _sessionId = message.SessionId;
                 FailAttempt(SessionPart.Session, StatusCode.Aborted, "the manager has replaced the session", now);
                 return;
@@ -298,7 +298,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             _outputs.Add(new SessionOutput.OpenSubscriptions(_epoch));
             _outputs.Add(new SessionOutput.OpenAssignments(_epoch, _sessionId));
 
-            // Now the agent knows what the managers stored. It can complete the description with it.
+            // An incomplete description can now be filled in from the managers' stored copy.
             _describeAt = _lastDescription is null ? now : now + options.DescriptionInterval;
         }
     }
@@ -334,11 +334,11 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     {
         if (ended.Part == SessionPart.Subscriptions && ended.Status == StatusCode.Unimplemented)
         {
-            // Managers without a log broker are also supported.
+            // Tolerate managers that have no log broker.
             return;
         }
 
-        // The manager no longer knows this session. With an empty id, the next attempt registers the node again.
+        // The manager no longer recognizes this session. Clear the ID so that the next attempt re-registers the node.
         if (SwarmKitTexts.IsSessionUnknown(RpcErrors.ToErrorCode(ended.Status), ended.Detail))
         {
             _sessionId = "";
@@ -361,7 +361,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         CloseAttempt();
         ClearTimers();
 
-        // A manager can accept each session, and end it immediately. An overloaded manager can accept it, and then not respond.
+        // Reset the backoff only after a stable session. A manager may accept sessions and then drop them immediately or, if overloaded,
+        // stop responding.
         TimeSpan minWorkingTime = status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession;
         if (now - _openSince >= minWorkingTime)
         {
@@ -370,7 +371,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
         _openSince = null;
 
-        // As in SwarmKit, each step adds the first delay: 100 ms, 300 ms, 700 ms.
+        // As in SwarmKit, each step doubles the backoff and adds the initial delay: 100 ms, 300 ms, 700 ms.
         _backoff = options.InitialBackoff + ExponentialBackoff.GetNext(_backoff, GetMaxBackoff() - options.InitialBackoff);
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
         _phase = Phase.Waiting;

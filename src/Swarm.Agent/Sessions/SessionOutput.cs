@@ -6,33 +6,33 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Agent.Sessions;
 
-/// <summary>An action of <see cref="SessionMachine"/>. Execute the actions in the given order.</summary>
+/// <summary>An action requested by <see cref="SessionMachine"/>. Actions must be executed in order.</summary>
 internal abstract record SessionOutput
 {
-    /// <summary>Get the description of the node. Then send <see cref="SessionInput.Described"/>.</summary>
+    /// <summary>Read the node description, then send <see cref="SessionInput.Described"/>.</summary>
     internal sealed record ReadDescription : SessionOutput;
 
     /// <summary>Connect to a manager and open the session stream. Without a description, the manager keeps the last one.</summary>
     internal sealed record Open(int Epoch, string Manager, string SessionId, NodeDescription? Description) : SessionOutput;
 
-    /// <summary>Open a new session stream on the same connection, and ignore the former stream from now on.</summary>
+    /// <summary>Open a new session stream on the same connection and ignore the previous stream.</summary>
     internal sealed record ReplaceStream(int Epoch, string SessionId, NodeDescription? Description) : SessionOutput;
 
-    /// <summary>Cancel all calls of the attempt and close its connection.</summary>
+    /// <summary>Cancel the attempt's calls and close its connection.</summary>
     internal sealed record Close(int Epoch) : SessionOutput;
 
     internal sealed record SendHeartbeat(int Epoch, string SessionId) : SessionOutput;
 
-    /// <summary>Open the stream of log subscriptions.</summary>
+    /// <summary>Open the log subscription stream.</summary>
     internal sealed record OpenSubscriptions(int Epoch) : SessionOutput;
 
-    /// <summary>Open the stream of assignments.</summary>
+    /// <summary>Open the assignment stream.</summary>
     internal sealed record OpenAssignments(int Epoch, string SessionId) : SessionOutput;
 
     /// <summary>The session is open.</summary>
     internal sealed record Opened(int Epoch, string SessionId, string Manager) : SessionOutput;
 
-    /// <summary>The session failed, or could not be opened. The next attempt starts after the delay <c>Wait</c>.</summary>
+    /// <summary>The session failed or could not be opened. The next attempt starts after <c>Wait</c> elapses.</summary>
     internal sealed record Lost(SessionPart Part, StatusCode Status, string Reason, TimeSpan Wait, string? ErrorReason = null)
         : SessionOutput;
 

@@ -12,7 +12,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Agent.Sessions;
 
 /// <summary>
-/// The I/O adapter of <see cref="SessionMachine"/>. Opens connections and streams, and makes calls. Runs only in the agent's mailbox.
+/// Opens connections and streams and makes calls on behalf of <see cref="SessionMachine"/>. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class SessionRunner
 {
@@ -64,18 +64,18 @@ internal sealed partial class SessionRunner
     }
 
     /// <summary>
-    /// Announces to the manager that this node shuts down. If the manager does not support this or does not respond, it detects the missing
-    /// node later. Does nothing without an open session.
+    /// Notifies the manager that this node is shutting down, if a session is open. A manager that misses or does not support the
+    /// notification detects the node's absence later.
     /// </summary>
-    /// <param name="grace">The maximum time that the tasks of the node may take to stop.</param>
-    /// <returns>Completes when the manager has acknowledged the announcement, or when the call failed.</returns>
+    /// <param name="grace">The maximum time the node's tasks may take to stop.</param>
+    /// <returns>A task that completes when the manager acknowledges the notification or the call fails.</returns>
     internal Task AnnounceShutdownAsync(TimeSpan grace) =>
         AnnounceAsync(
             async (connection, options) =>
             {
                 Api.Ext.CapabilitiesResponse peer = await connection.Peer.CapabilitiesAsync(new Api.Ext.CapabilitiesRequest(), options);
 
-                // The session can end before this response is processed. Its connection then accepts no more calls.
+                // The session may have closed during the await, leaving the connection unusable.
                 connection.Closed.ThrowIfCancellationRequested();
                 if (peer.Features.Contains(NodeShutdown.Feature))
                 {
@@ -86,7 +86,7 @@ internal sealed partial class SessionRunner
         );
 
     /// <summary>
-    /// Announces to the manager that this node stops, and that its tasks continue until it starts again. Otherwise as
+    /// Notifies the manager that this node is restarting and its tasks will keep running. Otherwise behaves like
     /// <see cref="AnnounceShutdownAsync"/>.
     /// </summary>
     internal Task AnnounceRestartAsync() =>
@@ -117,13 +117,13 @@ internal sealed partial class SessionRunner
         }
         catch (OperationCanceledException)
         {
-            // The session ended. A shutdown is announced again in the next session.
+            // The session closed. A shutdown will be announced again in the next session.
         }
     }
 
     private void Wake() => _mailbox.Post(() => Step(new SessionInput.Woken()));
 
-    // An output can cause a new input. The queue makes sure that all outputs of the previous input are executed first.
+    // Executing an output can raise a new input. Queue it so that the previous input's outputs all run first.
     private void Step(SessionInput input)
     {
         _inputs.Enqueue(input);
@@ -237,7 +237,7 @@ internal sealed partial class SessionRunner
         }
     }
 
-    // Starts in a separate mailbox turn, because the call could cause an input during the current step.
+    // Defer to a later mailbox turn, because the call could raise an input during the current step.
     private void Call(SessionPart part, Func<SessionConnection, Task<bool>> call)
     {
         if (_connection is { } connection)
@@ -246,7 +246,7 @@ internal sealed partial class SessionRunner
         }
     }
 
-    // All streams and calls of a session end here. The state machine is notified in every case.
+    // Wraps every stream and call so that the state machine learns of any failure.
     private async Task RunAsync(SessionConnection connection, SessionPart part, Func<SessionConnection, Task<bool>> call)
     {
         if (connection.Closed.IsCancellationRequested)
@@ -318,7 +318,7 @@ internal sealed partial class SessionRunner
         }
         catch (Exception e) when (IsReplaced() && e is RpcException or OperationCanceledException or ObjectDisposedException)
         {
-            // The manager or the next stream has closed this stream.
+            // The stream was replaced, and either the manager or the new stream closed it.
         }
 
         return IsReplaced();
@@ -371,26 +371,26 @@ internal sealed partial class SessionRunner
 /// <summary>The callbacks that a <see cref="SessionRunner"/> uses.</summary>
 internal interface ISessionEvents
 {
-    /// <summary>Gets the description of the node. Null if a part of the node has not described itself yet. Does not throw.</summary>
+    /// <summary>Gets the node description, or null if a component has not supplied its part yet. Does not throw.</summary>
     Task<NodeDescription?> DescribeAsync();
 
-    /// <summary>The session was opened.</summary>
+    /// <summary>Called when the session opens.</summary>
     void OnOpened(SessionConnection connection, string manager);
 
-    /// <summary>The connection is about to close, because it failed or because a new one replaces it.</summary>
+    /// <summary>Called before a failed or replaced connection is closed.</summary>
     void OnClosed();
 
-    /// <summary>The session failed, or could not be opened.</summary>
+    /// <summary>Called when the session fails or cannot be opened.</summary>
     void OnLost(SessionOutput.Lost lost);
 
-    /// <summary>The manager sent a changed node, manager list, root certificate or key.</summary>
+    /// <summary>Called when the manager sends an updated node, manager list, root certificate or key.</summary>
     void OnChanged(SessionOutput output);
 
-    /// <summary>Reads the stream of assignments until it ends.</summary>
-    /// <returns>False if the end of the stream also ends the session.</returns>
+    /// <summary>Reads the assignment stream until it closes.</summary>
+    /// <returns>False if the session should close along with the stream.</returns>
     Task<bool> FollowAssignmentsAsync(SessionConnection connection);
 
-    /// <summary>Reads the stream of log subscriptions until it ends.</summary>
-    /// <returns>False if the end of the stream also ends the session.</returns>
+    /// <summary>Reads the log subscription stream until it closes.</summary>
+    /// <returns>False if the session should close along with the stream.</returns>
     Task<bool> FollowSubscriptionsAsync(SessionConnection connection);
 }

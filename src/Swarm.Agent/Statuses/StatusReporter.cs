@@ -12,7 +12,7 @@ using Swarm.Rpc;
 namespace Swarm.Agent.Statuses;
 
 /// <summary>
-/// The I/O adapter of <see cref="StatusReporterMachine"/>. Sends the batches on the open session. Runs only in the agent's mailbox.
+/// Sends the batches produced by <see cref="StatusReporterMachine"/> over the current session. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class StatusReporter
 {
@@ -63,7 +63,9 @@ internal sealed partial class StatusReporter
     }
 
     /// <summary>Waits until all statuses have been reported.</summary>
-    /// <returns>Completes also when there is no session, or when reports still fail after <see cref="SwarmAgentOptions.RpcTimeout"/>.</returns>
+    /// <returns>
+    /// A task that completes early if there is no session or reports are still failing after <see cref="SwarmAgentOptions.RpcTimeout"/>.
+    /// </returns>
     internal Task WhenAllReportedAsync()
     {
         if (_connection is null || _machine.IsAllReported)
@@ -82,7 +84,7 @@ internal sealed partial class StatusReporter
         _retry.Stop();
     }
 
-    // Starts in a separate mailbox turn, so that all statuses of the current turn are in the same batch.
+    // Defer to a later mailbox turn so that this turn's statuses are batched together.
     private void ScheduleSend()
     {
         if (!_isPosted)
@@ -161,7 +163,7 @@ internal sealed partial class StatusReporter
 
                 break;
             case StatusCode.InvalidArgument or StatusCode.NotFound or StatusCode.Aborted:
-                // The manager no longer knows the session.
+                // The manager no longer recognizes the session.
                 _machine.BatchFailed();
                 connection.ReportFailed(error.Status);
                 return;

@@ -4,17 +4,17 @@ using Swarm.Api.Objects;
 namespace Swarm.Agent.Statuses;
 
 /// <summary>
-/// Decides which task statuses to report. Reports the latest status of each task once per session, and again after each change. Only one
-/// batch is in flight. Later changes wait for the next batch. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Decides which task statuses to report. Each task's latest status is sent once per session and whenever it changes, with at most one
+/// batch in flight. This state machine is deterministic, uses no clock or I/O, and is not thread-safe.
 /// </summary>
 internal sealed class StatusReporterMachine(int maxBatch)
 {
-    // The maximum size of a batch. It is far below the maximum size of a message.
+    // Keeps batches well below the message size limit.
     private const int MaxBatchBytes = 1024 * 1024;
 
     private readonly SortedDictionary<string, ClusterTaskStatus> _latest = new(StringComparer.Ordinal);
 
-    // The pending tasks in the order of their changes. The second map finds the position of a task in the queue.
+    // Pending tasks in the order they changed, and an index from task ID to queue position.
     private readonly SortedDictionary<long, string> _queue = [];
     private readonly SortedDictionary<string, long> _positions = new(StringComparer.Ordinal);
     private List<(string TaskId, ClusterTaskStatus Status)>? _inFlight;
@@ -26,21 +26,21 @@ internal sealed class StatusReporterMachine(int maxBatch)
     internal bool IsAllReported => _open && _queue.Count == 0 && _inFlight is null;
 
     /// <summary>Sets the latest status of a task.</summary>
-    /// <param name="status">The status. Do not change it afterwards.</param>
+    /// <param name="status">The status, which must not be modified afterward.</param>
     internal void Set(string taskId, ClusterTaskStatus status)
     {
         _latest[taskId] = status;
         Enqueue(taskId);
     }
 
-    /// <summary>Removes a task that is no longer assigned. Its status is not reported any longer.</summary>
+    /// <summary>Stops reporting a task that is no longer assigned.</summary>
     internal void Remove(string taskId)
     {
         _latest.Remove(taskId);
         Dequeue(taskId);
     }
 
-    /// <summary>Starts a new session. All statuses are reported again, because the manager may be a different one.</summary>
+    /// <summary>Requeues all statuses for a new session, which may be with a different manager.</summary>
     internal void SessionOpened()
     {
         _open = true;
@@ -51,7 +51,7 @@ internal sealed class StatusReporterMachine(int maxBatch)
         }
     }
 
-    /// <summary>Ends the session. Nothing is sent until the next session.</summary>
+    /// <summary>Pauses reporting until the next session.</summary>
     internal void SessionLost()
     {
         _open = false;
@@ -60,7 +60,7 @@ internal sealed class StatusReporterMachine(int maxBatch)
     }
 
     /// <summary>Gets the next batch.</summary>
-    /// <returns>The statuses in the order of their changes. Null if a batch is in flight or there is nothing to report.</returns>
+    /// <returns>The statuses in the order they changed, or null if a batch is in flight or there is nothing to report.</returns>
     internal IReadOnlyList<(string TaskId, ClusterTaskStatus Status)>? TryTakeBatch()
     {
         if (!_open || _inFlight is not null || _queue.Count == 0)
@@ -90,10 +90,10 @@ internal sealed class StatusReporterMachine(int maxBatch)
         return batch;
     }
 
-    /// <summary>The manager acknowledged the batch in flight.</summary>
+    /// <summary>Records that the manager acknowledged the in-flight batch.</summary>
     internal void BatchAcknowledged() => _inFlight = null;
 
-    /// <summary>The batch in flight failed. Its statuses are queued again, except those that have changed.</summary>
+    /// <summary>Requeues the statuses of a failed batch, unless they have been superseded.</summary>
     internal void BatchFailed()
     {
         foreach ((string taskId, ClusterTaskStatus status) in _inFlight ?? [])
@@ -108,10 +108,10 @@ internal sealed class StatusReporterMachine(int maxBatch)
     }
 
     /// <summary>
-    /// The manager rejected the batch in flight permanently. The statuses of this batch are then sent one by one, so that one invalid
-    /// status does not block the others. If a single status is rejected, it is not sent again in this session.
+    /// Handles permanent rejection of the in-flight batch by resending its statuses individually, so that one invalid status cannot block
+    /// the rest. An individually rejected status is not resent in this session.
     /// </summary>
-    /// <returns>The id of the task whose status was rejected. Null if the batch had several statuses.</returns>
+    /// <returns>The ID of the task whose status was rejected, or null if the batch held several statuses.</returns>
     internal string? BatchRejected()
     {
         if (_inFlight is { Count: 1 } single)

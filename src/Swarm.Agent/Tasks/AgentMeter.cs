@@ -8,10 +8,10 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent;
 
-/// <summary>The metrics and activities of all agents in this process. docs/reference/metrics.md lists them.</summary>
+/// <summary>The metrics and activities shared by all agents in this process. See docs/reference/metrics.md.</summary>
 internal static class AgentMeter
 {
-    // The preparation of a task can include the download of an image.
+    // The large buckets allow for image pulls during task preparation.
     private static readonly InstrumentAdvice<double> Durations = new()
     {
         HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 600],
@@ -29,8 +29,10 @@ internal static class AgentMeter
             Durations
         );
 
-    /// <summary>Starts the activity of an operation.</summary>
-    /// <returns>The activity. Null if nobody collects it, and for a wait, because a wait lasts as long as the work of the task.</returns>
+    /// <summary>Starts an activity for a task operation.</summary>
+    /// <returns>
+    /// The activity, or null if there are no listeners or the operation is a wait, which would span the task's entire run.
+    /// </returns>
     public static Activity? Start(TaskOperation operation, ClusterTask task)
     {
         if (operation == TaskOperation.Wait || !Activities.HasListeners())
@@ -38,7 +40,7 @@ internal static class AgentMeter
             return null;
         }
 
-        // The API call that caused the task also caused its start, but not its end.
+        // Only preparing and starting belong to the trace of the API call that created the task.
         ActivityContext cause = operation is TaskOperation.Prepare or TaskOperation.Start
             ? TraceLabel.Read(task.ServiceAnnotations?.Labels, task.Meta?.CreatedAt.ToTime() ?? default)
             : default;
@@ -54,9 +56,9 @@ internal static class AgentMeter
     }
 
     /// <summary>Records the result of an operation.</summary>
-    /// <param name="activity">The activity of the operation.</param>
+    /// <param name="activity">The operation's activity.</param>
     /// <param name="outcome">The result.</param>
-    /// <param name="duration">The duration of the call to the executor.</param>
+    /// <param name="duration">How long the executor call took.</param>
     public static void Record(Activity? activity, TaskOutcome outcome, TimeSpan duration)
     {
         if (outcome.Kind is TaskOutcomeKind.Failed or TaskOutcomeKind.Temporary)

@@ -6,20 +6,17 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 
-/// <summary>Reads the container and the ports of one task from its controller. Runs in the mailbox for executors.</summary>
-/// <param name="taskId">The id of the task.</param>
-/// <param name="logger">
-/// Receives errors. After the first error, the others are not logged until a read succeeds, because the operations of a task repeat the read
-/// each second.
-/// </param>
+/// <summary>Reads a task's container and port status from its controller. Runs in the executor mailbox.</summary>
+/// <param name="taskId">The task ID.</param>
+/// <param name="logger">The logger. Only the first in a series of failures is logged, because reads can be retried every second.</param>
 internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
 {
     private bool _hasFailed;
 
     /// <summary>Reads the status. Never throws.</summary>
-    /// <param name="controller">The controller of the task.</param>
-    /// <param name="cancellationToken">Ends the read, because the agent stops.</param>
-    /// <returns>What the controller knows.</returns>
+    /// <param name="controller">The task's controller.</param>
+    /// <param name="cancellationToken">Cancels the read when the agent stops.</param>
+    /// <returns>Whatever status the controller could provide.</returns>
     public async Task<TaskRuntimeStatus> ReadAsync(ITaskController? controller, CancellationToken cancellationToken)
     {
         var runtimeStatus = default(TaskRuntimeStatus);
@@ -40,7 +37,7 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            // The agent stops.
+            // The agent is stopping.
         }
         catch (Exception e)
         {
@@ -55,8 +52,8 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
     }
 }
 
-/// <summary>The container and ports of a running task, as its controller reports them.</summary>
-/// <param name="Container">The process id and exit code. Null if unknown.</param>
-/// <param name="Ports">The ports that the task listens on. Null if unknown.</param>
-/// <param name="Volumes">What follows the message of each new state. Null if unknown.</param>
+/// <summary>A running task's container and port status, as reported by its controller.</summary>
+/// <param name="Container">The process ID and exit code, or null if unknown.</param>
+/// <param name="Ports">The ports the task listens on, or null if unknown.</param>
+/// <param name="Volumes">Volume details to append to each status message, or null if unknown.</param>
 internal readonly record struct TaskRuntimeStatus(ContainerStatus? Container, PortStatus? Ports, string? Volumes = null);

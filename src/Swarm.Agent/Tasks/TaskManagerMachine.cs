@@ -11,25 +11,24 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Changes one task step by step until it has the desired state. <see cref="TaskStateMachine"/> contains the rules for task states. This
-/// class adds the rules of the agent:
+/// Drives a task toward its desired state, adding these agent rules to the transitions in <see cref="TaskStateMachine"/>:
 /// <list type="bullet">
-/// <item>Each state is on disk before the next operation starts, and before the state is reported. So a task is never started twice.
-/// Only RUNNING is also reported if the disk is full. Runs need fewer writes: see <see cref="TaskSupervisor.SaveAsync"/>.</item>
-/// <item>A request to stop cancels the operation in progress.</item>
-/// <item>A task that is no longer assigned is stopped and removed. Only then is it deleted from the state store.</item>
-/// <item>Before a running task with networks is stopped, no node sends new connections to it. After its work has ended, its networks are
-/// released. Errors of these steps do not change the state of the task.</item>
+/// <item>Each state is persisted before it is reported or the next operation begins, so a task never starts twice. RUNNING alone is
+/// reported even if the disk is full. Runs need fewer writes; see <see cref="TaskSupervisor.SaveAsync"/>.</item>
+/// <item>A stop request cancels the current operation.</item>
+/// <item>An unassigned task is stopped and cleaned up before it is deleted from the state store.</item>
+/// <item>Traffic is drained from a running task before it stops, and its networks are released afterward. Failures in these steps do not
+/// affect its state.</item>
 /// </list>
-/// The owner calls <see cref="Next"/>, executes the returned step, reports the result, and calls <see cref="Next"/> again.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// The owner repeatedly calls <see cref="Next"/>, executes the step and reports the result. This state machine is deterministic, uses no
+/// clock or I/O, and is not thread-safe.
 /// </summary>
 internal sealed class TaskManagerMachine
 {
-    // The executor or the networks remove the remaining parts at the next start of the agent.
+    // Anything left after this many attempts is cleaned up the next time the agent starts.
     private const int MaxRemoveAttempts = 5;
 
-    /// <summary>The time for which a node that shuts down repeats the stop of a task whose executor does not respond: 10 s.</summary>
+    /// <summary>How long a draining node keeps trying to stop a task whose executor is unresponsive (10 seconds).</summary>
     internal static readonly TimeSpan MaxStopRetryTime = TimeSpan.FromSeconds(10);
 
     private readonly TimeSpan _retryDelay;
@@ -41,11 +40,11 @@ internal sealed class TaskManagerMachine
     private ShutdownPhase _shutdown;
     private NetworkPhase _networks;
 
-    // What the next operation waits for.
+    // Preconditions for the next operation.
     private bool _hasController;
     private bool _needsDependencies;
 
-    // The changes that the store and the controller have not received yet.
+    // Changes not yet passed to the store or the controller.
     private bool _savePending;
     private bool _updatePending;
 
@@ -57,10 +56,10 @@ internal sealed class TaskManagerMachine
     private int _releaseAttempts;
     private ClusterTask? _reassigned;
 
-    /// <summary>Creates the state machine of a task.</summary>
+    /// <summary>Creates a state machine for a task.</summary>
     /// <param name="stored">The task from the store, or a newly assigned task with a null status.</param>
     /// <param name="isStored">True if the task is already in the store.</param>
-    /// <param name="retryDelay">The delay before a retry after a temporary error.</param>
+    /// <param name="retryDelay">The retry delay for transient errors.</param>
     internal TaskManagerMachine(StoredTask stored, bool isStored, TimeSpan retryDelay)
     {
         _retryDelay = retryDelay;
@@ -74,15 +73,15 @@ internal sealed class TaskManagerMachine
         _decision = TaskStateMachine.Next(_status.State, Desired);
     }
 
-    // The three phases are independent of each other. Each only moves forward.
+    // The three phases advance independently and never move backward.
     private enum AssignmentPhase
     {
         Assigned,
 
-        /// <summary>The manager removed the assignment. The work must stop, and the controller must remove its parts.</summary>
+        /// <summary>The task is no longer assigned and must be stopped and cleaned up.</summary>
         Unassigned,
 
-        /// <summary>The controller has removed the parts, or has failed too often. The task is still in the store.</summary>
+        /// <summary>Cleanup has succeeded or exhausted its retries. The task is still in the store.</summary>
         Removed,
         Deleted,
     }
@@ -91,10 +90,10 @@ internal sealed class TaskManagerMachine
     {
         None,
 
-        /// <summary>The node shuts down. The task must stop within its grace period.</summary>
+        /// <summary>The node is shutting down, and the task must stop within its grace period.</summary>
         Draining,
 
-        /// <summary>The time for draining is over. The task must stop immediately.</summary>
+        /// <summary>The drain timeout has elapsed, and the task must stop immediately.</summary>
         Terminating,
     }
 
@@ -102,32 +101,32 @@ internal sealed class TaskManagerMachine
     {
         Connected,
 
-        /// <summary>No node sends new connections to the task.</summary>
+        /// <summary>New connections are no longer routed to the task.</summary>
         Drained,
 
-        /// <summary>The connections are removed, or their removal has failed too often.</summary>
+        /// <summary>The network attachments have been removed, or retries are exhausted.</summary>
         Released,
     }
 
     /// <summary>The task as last assigned.</summary>
     internal ClusterTask Task => _task;
 
-    /// <summary>The last observed status. Do not change it.</summary>
+    /// <summary>The last observed status, which must not be modified.</summary>
     internal ClusterTaskStatus Status => _status;
 
-    /// <summary>The status that was last written to disk. Before the first write: the initial status.</summary>
+    /// <summary>The last persisted status, or the initial status before the first write.</summary>
     internal ClusterTaskStatus SavedStatus { get; private set; }
 
-    /// <summary>True if the work of the task has ended and this is on disk.</summary>
+    /// <summary>True if the task's terminal state has been persisted.</summary>
     internal bool HasEnded => IsDeleted || (_status.State.IsTerminal() && !_savePending);
 
     /// <summary>
-    /// True if the node can shut down: the work of the task has ended, this is on disk, and the task has no connections to networks. Also
-    /// true if the task cannot be stopped.
+    /// True if the task no longer blocks node shutdown: either its terminal state is persisted and its networks are released, or it cannot
+    /// be stopped.
     /// </summary>
     internal bool IsFinished => IsDeleted || _isAbandoned || (HasEnded && !HasConnections);
 
-    /// <summary>True if the node shuts down without the end of the task, because the executor does not respond.</summary>
+    /// <summary>True if the node has given up waiting for the task because its executor is unresponsive.</summary>
     internal bool IsAbandoned => _isAbandoned && !HasEnded;
 
     /// <summary>True if the task must stop without a grace period. This cancels a <see cref="TaskStepKind.Drain"/> step.</summary>
@@ -154,19 +153,19 @@ internal sealed class TaskManagerMachine
     }
 
     /// <summary>
-    /// Decides whether to cancel the operation in progress. A request to stop cancels every operation except the stop itself. A pending
-    /// write or update cancels <see cref="TaskOperation.Wait"/>. The task keeps running, and the wait starts again afterwards.
+    /// Determines whether to cancel the current operation. A stop request cancels everything except the stop itself. A pending write or
+    /// update interrupts <see cref="TaskOperation.Wait"/>, which resumes afterward without affecting the task.
     /// </summary>
     internal bool ShouldCancel(TaskOperation current) =>
         (current == TaskOperation.Wait && (_savePending || _updatePending))
         || (MustStop && current is TaskOperation.Prepare or TaskOperation.Start or TaskOperation.Wait)
         || (IsTerminating && current == TaskOperation.Shutdown);
 
-    /// <summary>An executor created a controller for the task.</summary>
+    /// <summary>Records that an executor has created the task's controller.</summary>
     internal void ControllerCreated() => _hasController = true;
 
-    /// <summary>No executor accepts the task. The task ends with an error.</summary>
-    /// <param name="reason">The error text, in one line.</param>
+    /// <summary>Marks the task as rejected, or as failed if it has already begun starting.</summary>
+    /// <param name="reason">A single-line error message.</param>
     internal void Reject(string reason, DateTimeOffset now)
     {
         if (!_status.State.IsTerminal())
@@ -185,16 +184,17 @@ internal sealed class TaskManagerMachine
     }
 
     /// <summary>
-    /// The agent has received a complete set of assignments. If a secret or config is still missing, the executor tries again until it arrives.
+    /// Records that a complete set of assignments has arrived. If a secret or config is still missing, the executor retries until it is
+    /// available.
     /// </summary>
     internal void DependenciesReceived() => _needsDependencies = false;
 
-    /// <summary>The manager assigned the task again or changed it.</summary>
+    /// <summary>Applies a repeated or updated assignment from the manager.</summary>
     internal void Assign(ClusterTask task)
     {
         if (IsUnassigned)
         {
-            // The cleanup is in progress and cannot be cancelled. The new assignment starts after it.
+            // Cleanup cannot be canceled, so defer the new assignment until it finishes.
             _reassigned = task;
             return;
         }
@@ -203,7 +203,7 @@ internal sealed class TaskManagerMachine
         bool changed = !SameDefinition(_task, task);
         if (task.DesiredState < _task.DesiredState)
         {
-            // The desired state never goes back. A lower value is outdated.
+            // The desired state only moves forward, so a lower value is stale.
             task = task.WithDesiredState(_task.DesiredState);
         }
 
@@ -218,7 +218,7 @@ internal sealed class TaskManagerMachine
         DesiredStateChanged(before);
     }
 
-    /// <summary>The manager removed the assignment of the task.</summary>
+    /// <summary>Records that the manager has unassigned the task.</summary>
     internal void Unassign()
     {
         TaskState before = Desired;
@@ -232,16 +232,16 @@ internal sealed class TaskManagerMachine
         DesiredStateChanged(before);
     }
 
-    /// <summary>Gets whether a task uses the networks of the cluster. Networks without addresses exist on each node separately.</summary>
+    /// <summary>Determines whether a task uses cluster networks. Networks without addresses are node-local.</summary>
     internal static bool HasNetworks(ClusterTask task) =>
         task.Networks.Count > 0 && task.Networks.Any(static network => network.Addresses.Count > 0);
 
     /// <summary>
-    /// True if the task continues when the node shuts down. The container of a user belongs to the engine, and keeps its address.
+    /// True for a network attachment task, which survives node shutdown so that the user's engine-managed container keeps its address.
     /// </summary>
     internal bool OutlivesNode => _task.Spec?.Attachment is not null;
 
-    /// <summary>The node shuts down and stops its tasks.</summary>
+    /// <summary>Requests a graceful stop because the node is shutting down.</summary>
     internal void Drain()
     {
         if (!OutlivesNode && !IsDraining)
@@ -252,7 +252,7 @@ internal sealed class TaskManagerMachine
         }
     }
 
-    /// <summary>Draining exceeded its timeout. Stop the task without a grace period.</summary>
+    /// <summary>Requests an immediate stop because the drain has timed out.</summary>
     internal void Terminate()
     {
         if (OutlivesNode)
@@ -269,10 +269,10 @@ internal sealed class TaskManagerMachine
         }
     }
 
-    /// <summary>The node no longer waits for the end of the task. The next start of the node continues or removes its work.</summary>
+    /// <summary>Gives up waiting for the task. The node resumes or removes it at the next startup.</summary>
     internal void Abandon() => _isAbandoned = true;
 
-    /// <summary>The controller reported a change of its container or ports.</summary>
+    /// <summary>Applies a container or port change reported by the controller.</summary>
     internal void Observe(TaskRuntimeStatus runtimeStatus)
     {
         if (_status.State is TaskState.Starting or TaskState.Running)
@@ -281,10 +281,10 @@ internal sealed class TaskManagerMachine
         }
     }
 
-    /// <summary>An operation ended.</summary>
+    /// <summary>Records the completion of an operation.</summary>
     /// <param name="outcome">The result.</param>
-    /// <param name="interrupted">True if it was cancelled because of <see cref="ShouldCancel"/>.</param>
-    /// <param name="runtimeStatus">The container and ports after the operation.</param>
+    /// <param name="interrupted">True if the operation was canceled because of <see cref="ShouldCancel"/>.</param>
+    /// <param name="runtimeStatus">The container and port status after the operation.</param>
     /// <param name="exit">How a supervised task's program finished, if it has.</param>
     internal void Ended(
         in TaskOutcome outcome,
@@ -315,11 +315,11 @@ internal sealed class TaskManagerMachine
         ApplyDecision(decision, now);
     }
 
-    /// <summary>A <see cref="TaskStepKind.Drain"/> step ended, with or without an error.</summary>
+    /// <summary>Records that a <see cref="TaskStepKind.Drain"/> step has completed, successfully or not.</summary>
     internal void Drained() => _networks = NetworkPhase.Drained;
 
-    /// <summary>A <see cref="TaskStepKind.Release"/> step ended.</summary>
-    /// <param name="succeeded">True if the task has no connections to networks.</param>
+    /// <summary>Records the result of a <see cref="TaskStepKind.Release"/> step.</summary>
+    /// <param name="succeeded">True if all network attachments were removed.</param>
     internal void ReleaseEnded(bool succeeded, DateTimeOffset now)
     {
         bool isReleased = ++_releaseAttempts >= MaxRemoveAttempts || succeeded;
@@ -327,19 +327,21 @@ internal sealed class TaskManagerMachine
         _notBefore = isReleased ? null : now + _retryDelay;
     }
 
-    /// <summary>The update of the controller ended, with or without an error.</summary>
+    /// <summary>Clears the pending controller update, regardless of its outcome.</summary>
     internal void Updated() => _updatePending = false;
 
-    /// <summary>The value of a <see cref="TaskStepKind.Save"/> step is on disk.</summary>
+    /// <summary>Records that a <see cref="TaskStepKind.Save"/> step has persisted its value.</summary>
     internal void Saved(StoredTask saved)
     {
         SavedStatus = saved.Status ?? SavedStatus;
         _savePending = !ReferenceEquals(saved.Task, _task) || !ReferenceEquals(saved.Status, _status) || saved.IsAssigned == IsUnassigned;
     }
 
-    /// <summary>The removal ended.</summary>
+    /// <summary>Records the result of a removal attempt.</summary>
     /// <param name="succeeded">True if everything was removed.</param>
-    /// <param name="isUnreachable">True if the executor does not respond. The removal is then repeated until the node shuts down.</param>
+    /// <param name="isUnreachable">
+    /// True if the executor is unresponsive, in which case removal is retried until the node shuts down.
+    /// </param>
     internal void RemoveEnded(bool succeeded, DateTimeOffset now, bool isUnreachable = false)
     {
         _removeAttempts += isUnreachable && !IsDraining ? 0 : 1;
@@ -348,14 +350,14 @@ internal sealed class TaskManagerMachine
         _notBefore = isRemoved ? null : now + _retryDelay;
     }
 
-    /// <summary>The task was deleted from the store.</summary>
+    /// <summary>Records that the task has been deleted from the store.</summary>
     internal void Deleted() => _assignment = AssignmentPhase.Deleted;
 
-    /// <summary>The new assignment, if the manager assigned the task again during the cleanup. Usually null.</summary>
+    /// <summary>The new assignment if the task was reassigned during cleanup; otherwise, null.</summary>
     internal ClusterTask? AssignedAgain => _reassigned;
 
     /// <summary>Gets the next step.</summary>
-    /// <returns>The step. Call this method again after the step.</returns>
+    /// <returns>The step to execute before calling this method again.</returns>
     internal TaskStep Next(DateTimeOffset now)
     {
         while (true)
@@ -365,7 +367,7 @@ internal sealed class TaskManagerMachine
                 return new TaskStep(TaskStepKind.Done);
             }
 
-            // States without an operation are skipped. They need no write and no report.
+            // Skip states that have no operation, without persisting or reporting them.
             if (_hasController && _decision.Operation == TaskOperation.Advance && !(_notBefore > now))
             {
                 ApplyDecision(TaskStateMachine.Next(_status.State, Desired), now);
@@ -449,7 +451,7 @@ internal sealed class TaskManagerMachine
     {
         if (Desired != before && !_status.State.IsTerminal())
         {
-            // A stop in progress continues. All other operations are decided again, without the rest of a retry delay.
+            // Reevaluate the next operation unless a stop is in progress, and skip any remaining retry delay.
             if (_decision.Operation is not (TaskOperation.Shutdown or TaskOperation.Terminate))
             {
                 _decision = TaskStateMachine.Next(_status.State, Desired);

@@ -12,8 +12,8 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Manages one task of the node: asks <see cref="TaskManagerMachine"/> for the next step, lets <see cref="TaskStepExecutor"/> execute it, and
-/// repeats this until the task needs no further work. Runs only in the agent's mailbox.
+/// Manages a task by running the steps from <see cref="TaskManagerMachine"/> through <see cref="TaskStepExecutor"/> until none remain. Runs
+/// only in the agent's mailbox.
 /// </summary>
 internal sealed class TaskRunner
 {
@@ -54,8 +54,8 @@ internal sealed class TaskRunner
     }
 
     /// <summary>
-    /// Gets whether the executor can get the task. While it is false, the task has no controller. It is checked again after each
-    /// <see cref="Update"/>.
+    /// Determines whether the executor can accept the task. Rechecked after each <see cref="Update"/>; no controller is created until it
+    /// returns true.
     /// </summary>
     internal Func<bool> IsExecutorReady { get; init; } = static () => true;
 
@@ -63,23 +63,21 @@ internal sealed class TaskRunner
 
     internal TaskManagerMachine Machine => _machine;
 
-    /// <summary>The state with which <see cref="TaskCounts"/> counts the task. Null if it does not count the task.</summary>
+    /// <summary>The state under which <see cref="TaskCounts"/> counts the task, or null if it is not counted.</summary>
     internal Api.TaskState? CountedState { get; set; }
 
     /// <summary>
-    /// The controller of the task. Call it only in <see cref="ExecutorMailbox"/>. Null for a rejected task, and while the executor is not
-    /// ready.
+    /// The task's controller, or null if the task was rejected or the executor is not ready. Call it only in <see cref="ExecutorMailbox"/>.
     /// </summary>
     internal ITaskController? Controller => _steps.Controller;
 
     /// <summary>
-    /// Completes when the task has its controller, or when it is certain that the task gets none. Until then, the executor is not ready.
+    /// Completes when the task's controller has been created or ruled out. Remains pending while the executor is not ready.
     /// </summary>
     internal Task ControllerDecided { get; private set; } = Task.CompletedTask;
 
     /// <summary>
-    /// True if no executor has received the task yet. Then there is no work that must stop. The state PREPARING is on disk before the work
-    /// starts.
+    /// True if no executor has received the task, so there is nothing to stop. PREPARING is always persisted before any work begins.
     /// </summary>
     internal bool HasNoWork => Controller is null && _machine.Status.State < Api.TaskState.Preparing;
 
@@ -130,10 +128,10 @@ internal sealed class TaskRunner
         _signal.Set();
     }
 
-    /// <summary>Waits until the work of the task ends.</summary>
+    /// <summary>Waits for the task to stop.</summary>
     /// <returns>
-    /// Completes when the work has ended, this is on disk, and the networks of the task are released. Also completes if the executor does
-    /// not respond.
+    /// A task that completes when the terminal state is persisted and the networks are released, or when the agent gives up on an
+    /// unresponsive executor.
     /// </returns>
     internal Task WhenEndedAsync()
     {
@@ -194,7 +192,7 @@ internal sealed class TaskRunner
         }
     }
 
-    // Waits for the next change of the task, or until a time.
+    // Waits until the task changes or the given time is reached.
     private async Task WaitAsync(DateTimeOffset? until)
     {
         _timer.Set(until);

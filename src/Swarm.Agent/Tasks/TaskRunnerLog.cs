@@ -4,7 +4,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tasks;
 
-/// <summary>The log messages about single tasks. Event ids and names are public: add new ones, but do not change existing ones.</summary>
+/// <summary>Log messages for individual tasks. Event IDs and names are a public contract, so do not change existing ones.</summary>
 internal static partial class TaskRunnerLog
 {
     [LoggerMessage(

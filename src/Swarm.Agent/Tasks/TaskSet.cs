@@ -13,7 +13,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;
 
-/// <summary>All tasks of the node, each with its <see cref="TaskRunner"/>. Runs only in the agent's mailbox.</summary>
+/// <summary>Tracks the node's tasks, each with its <see cref="TaskRunner"/>. Runs only in the agent's mailbox.</summary>
 internal sealed partial class TaskSet
 {
     private readonly SwarmAgentOptions _options;
@@ -48,37 +48,37 @@ internal sealed partial class TaskSet
         writer.TaskWaits += ReportWaiting;
     }
 
-    /// <summary>Raised when the status of a task is on disk and can be reported, or when a task waits for the disk.</summary>
+    /// <summary>Raised when a task's status is persisted and ready to report, or when a failing write blocks the task.</summary>
     internal event Action<string, ClusterTaskStatus>? StatusSaved;
 
-    /// <summary>Raised when the manager assigned a new task to the node.</summary>
+    /// <summary>Raised when the manager assigns a new task to the node.</summary>
     internal event Action<ClusterTask>? Added;
 
-    /// <summary>Raised when a task is no longer assigned. Its status is not reported any longer.</summary>
+    /// <summary>Raised when a task is unassigned and its status should no longer be reported.</summary>
     internal event Action<string>? Removed;
 
     /// <summary>
-    /// Gets whether an executor can get a task. If not, the task waits. Call <see cref="ContinueWaiting"/> after the result has changed.
+    /// Determines whether an executor can accept a task, which waits otherwise. Call <see cref="ContinueWaiting"/> when the result changes.
     /// </summary>
     internal Func<MonitoredExecutor, ClusterTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
 
-    /// <summary>Called after the work of a task has ended.</summary>
+    /// <summary>Called after a task's terminal state has been persisted.</summary>
     internal Action Ended { get; init; } = static () => { };
 
-    /// <summary>The reason why tasks that can still run have no executor on this node. Empty if there are none.</summary>
+    /// <summary>An error message if tasks that may still be running have no executor on this node; otherwise, an empty string.</summary>
     internal string Problem { get; private set; } = "";
 
     /// <summary>The number of tasks by state. Thread-safe.</summary>
     internal IReadOnlyDictionary<TaskState, int> Counts => _counts.Read();
 
-    /// <summary>The tasks that are assigned to this node, ordered by id.</summary>
+    /// <summary>The tasks assigned to this node, ordered by ID.</summary>
     internal IEnumerable<ClusterTask> Assigned =>
         _runners.Values.Where(static runner => !runner.Machine.IsUnassigned).Select(static runner => runner.Machine.Task);
 
-    /// <summary>The tasks whose work runs, ordered by id.</summary>
+    /// <summary>The running tasks, ordered by ID.</summary>
     internal IEnumerable<TaskRunner> Running => _runners.Values.Where(static runner => runner.Machine.Status.State == TaskState.Running);
 
-    /// <summary>Gets all tasks with their last observed status, ordered by id. Includes tasks that are still being cleaned up.</summary>
+    /// <summary>Gets all tasks with their last observed statuses, ordered by ID, including those still being cleaned up.</summary>
     internal IReadOnlyList<StoredTask> Snapshot() =>
         [
             .. _runners.Values.Select(static runner => new StoredTask(
@@ -90,12 +90,12 @@ internal sealed partial class TaskSet
 
     internal TaskRunner? Find(string taskId) => _runners.GetValueOrDefault(taskId);
 
-    /// <summary>Waits until a task has its controller, or until it is certain that the task gets none.</summary>
-    /// <returns>Completes when the executor is ready. Already completed if the task is unknown.</returns>
+    /// <summary>Waits until a task's controller has been created or ruled out.</summary>
+    /// <returns>A task that completes when the executor is ready, or immediately if the task ID is unknown.</returns>
     internal Task WhenControllerDecidedAsync(string taskId) => _runners.GetValueOrDefault(taskId)?.ControllerDecided ?? Task.CompletedTask;
 
-    /// <summary>Gets the source of the log lines of a task. First call <see cref="WhenControllerDecidedAsync"/>.</summary>
-    /// <returns>The source. Null if the task is unknown or keeps no output.</returns>
+    /// <summary>Gets a task's log source. Await <see cref="WhenControllerDecidedAsync"/> first.</summary>
+    /// <returns>The log source, or null if the task is unknown or does not retain output.</returns>
     internal ITaskLogSource? LogSource(string taskId, out Mailbox? executorMailbox)
     {
         TaskRunner? runner = _runners.GetValueOrDefault(taskId);
@@ -103,11 +103,11 @@ internal sealed partial class TaskSet
         return runner?.LogSource;
     }
 
-    /// <summary>Gets whether the work of a task has ended, or the task is unknown.</summary>
-    /// <returns>True if the task writes no further output.</returns>
+    /// <summary>Determines whether a task has finished or is unknown.</summary>
+    /// <returns>True if the task will produce no more output.</returns>
     internal bool HasEnded(string taskId) => _runners.GetValueOrDefault(taskId)?.Machine.HasEnded != false;
 
-    /// <summary>Gets whether a task can have files of a cluster volume open.</summary>
+    /// <summary>Determines whether any task may have files open on a cluster volume.</summary>
     internal bool IsUsingVolume(string volumeId) =>
         _runners.Values.Any(runner =>
             runner.Machine.Status.State is TaskState.Starting or TaskState.Running
@@ -127,7 +127,7 @@ internal sealed partial class TaskSet
         }
     }
 
-    /// <summary>The manager assigned a task or changed it.</summary>
+    /// <summary>Applies a new or updated task assignment.</summary>
     internal void Put(ClusterTask task)
     {
         if (_runners.TryGetValue(task.Id, out TaskRunner? runner))
@@ -140,10 +140,10 @@ internal sealed partial class TaskSet
             Added?.Invoke(task);
         }
 
-        // A node that shuts down accepts no new tasks. If it stopped them, the manager could assign the replacement here again and again.
+        // A draining node ignores new tasks. Accepting and stopping them could make the manager reschedule replacements here in a loop.
     }
 
-    /// <summary>The manager removed the assignment of a task.</summary>
+    /// <summary>Stops and removes a task that the manager has unassigned.</summary>
     internal void Unassign(string taskId)
     {
         if (_runners.TryGetValue(taskId, out TaskRunner? runner))
@@ -154,7 +154,8 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>
-    /// The agent has received a complete set of assignments. If a secret or config is still missing, the executor tries again until it arrives.
+    /// Records that a complete set of assignments has arrived. If a secret or config is still missing, the executor retries until it is
+    /// available.
     /// </summary>
     internal void DependenciesReceived()
     {
@@ -165,16 +166,15 @@ internal sealed partial class TaskSet
         }
     }
 
-    /// <summary>Starts the tasks whose executor is ready now.</summary>
+    /// <summary>Starts waiting tasks whose executors have become ready.</summary>
     internal void ContinueWaiting() => UpdateAll(static _ => { });
 
     /// <summary>
-    /// Stops every task within its grace period, except the tasks that continue without the node. Does not wait for tasks that no executor
-    /// has received yet.
+    /// Gracefully stops all tasks except those that outlive the node. Does not wait for tasks that have not reached an executor.
     /// </summary>
     /// <returns>
-    /// Completes when the work of these tasks has ended and this is on disk. Does not wait longer for tasks whose executor does not respond
-    /// for <see cref="TaskManagerMachine.MaxStopRetryTime"/>.
+    /// A task that completes when their terminal states are persisted. Tasks whose executor is unresponsive for
+    /// <see cref="TaskManagerMachine.MaxStopRetryTime"/> are abandoned.
     /// </returns>
     internal async Task DrainAsync()
     {
@@ -184,7 +184,7 @@ internal sealed partial class TaskSet
         var timer = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateUnlessKept(static machine => machine.Terminate()));
         timer.Set(clock.Now + _options.DrainTimeout);
 
-        // An executor can also block without an error.
+        // Guard against an executor that hangs instead of failing.
         var end = new MailboxTimer(_mailbox, () => clock.Now, () => UpdateUnlessKept(static machine => machine.Abandon()));
         end.Set(clock.Now + _options.DrainTimeout + TaskManagerMachine.MaxStopRetryTime);
         foreach (TaskRunner runner in _runners.Values.Where(r => !r.Machine.OutlivesNode && !r.HasNoWork && !IsKept(r.Machine)).ToList())
@@ -201,12 +201,11 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>
-    /// Removes the ended tasks that the manager wants to remove, for example because their service was deleted. Call this method after
-    /// <see cref="DrainAsync"/> and after their states were reported. The manager confirms the removal only later. Perhaps this node never
-    /// starts again, and then nobody else would remove their containers.
+    /// Removes tasks marked for removal, such as those of deleted services, without waiting for the manager to confirm. Otherwise their
+    /// containers would leak if the node never restarts. Call this after <see cref="DrainAsync"/>, once their states have been reported.
     /// </summary>
-    /// <remarks>Without a drain, this removes only standalone tasks. A node that will not return removes all of those.</remarks>
-    /// <returns>Completes when they are removed, or after <see cref="SwarmAgentOptions.DrainTimeout"/>.</returns>
+    /// <remarks>Without a drain, only standalone tasks are removed. A final shutdown removes all standalone tasks, marked or not.</remarks>
+    /// <returns>A task that completes when removal finishes or <see cref="SwarmAgentOptions.DrainTimeout"/> elapses.</returns>
     internal async Task RemoveUnwantedAsync()
     {
         List<TaskRunner> unwanted =
@@ -226,7 +225,7 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>Stops managing the tasks. Tasks keep running if their executor supports it.</summary>
-    /// <returns>Completes when no call to a controller is in progress.</returns>
+    /// <returns>A task that completes when all controller calls have returned.</returns>
     internal async Task DetachAsync()
     {
         List<TaskRunner> runners = [.. _runners.Values];
@@ -298,7 +297,8 @@ internal sealed partial class TaskSet
         _mailbox.Observe(RunAsync(runner));
         if (!isStored && !runner.ControllerDecided.IsCompleted && !runner.HasNoWork)
         {
-            // After the store was lost, this work can still run. If the store had only the other tasks, the next agent would end it.
+            // This task may still be running from before the store was lost. Persist it now so that the next agent does not stop it as an
+            // orphan.
             _ = _writer.WriteAsync(new TaskStateWrite(runner.Id, stored));
         }
     }
@@ -310,7 +310,7 @@ internal sealed partial class TaskSet
         return new TaskSupervisor(machine, scope, new TaskBlobs(_writer.Blobs, stored.Task.Id, _logger), _writer, _options, stored.Data);
     }
 
-    // The method returns void on purpose: an exception here is a bug. It ends the process instead of being lost.
+    // An exception here is a bug, so the caller passes this task to Mailbox.Observe to surface it.
     private async Task RunAsync(TaskRunner runner)
     {
         runner.Start();
@@ -346,11 +346,11 @@ internal sealed partial class TaskSet
         }
         catch (Exception)
         {
-            // The executor's code failed. The creation of the controller reports the error.
+            // The executor threw. Controller creation will report the error.
             return true;
         }
 
-        // The work of other programs outlives the agent. The node can have lost the executor by mistake.
+        // Out-of-process tasks may still be running and the executor may have been omitted by mistake, so wait instead of failing them.
         string name = RuntimePlugins.NameOf(stored.Task);
         ClusterTaskStatus? status = stored.Status ?? stored.Task.Status;
         if (status?.State is not (TaskState.Starting or TaskState.Running) || name is RuntimePlugins.InProcess or RuntimeNames.NetworkCheck)
@@ -403,19 +403,20 @@ internal sealed partial class TaskSet
         }
         catch (Exception e)
         {
-            // The executor's code failed. Only this task is affected.
+            // An executor exception rejects only this task.
             rejection = e.Message;
         }
 
         return null;
     }
 
-    // Reports the last saved state again, with the reason why the task does not continue.
+    // Reports the last saved state again, along with the reason the task is blocked.
     private void ReportWaiting(string taskId)
     {
         if (_runners.TryGetValue(taskId, out TaskRunner? runner) && !runner.Machine.IsUnassigned)
         {
-            // Work that already runs cannot move to another node. As STARTING, it would get no requests, and block its update.
+            // Report RUNNING even if it is unsaved. The task can no longer move to another node, and as STARTING it would receive no
+            // traffic and stall its service update.
             ClusterTaskStatus status =
                 runner.Machine.Status.State == TaskState.Running ? runner.Machine.Status : runner.Machine.SavedStatus;
             StatusSaved?.Invoke(taskId, status.WithErr(_writer.Problem));
@@ -458,19 +459,19 @@ internal sealed partial class TaskSet
     private static partial void LogRejected(ILogger logger, string taskId, string reason);
 }
 
-/// <summary>Counts the tasks of the node by state. Any thread can read the numbers. Only the agent's mailbox changes them.</summary>
+/// <summary>Counts the node's tasks by state. Counts can be read from any thread but are updated only in the agent's mailbox.</summary>
 internal sealed class TaskCounts
 {
     private readonly ConcurrentDictionary<TaskState, int> _counts = new();
 
-    /// <summary>Gets the states that have tasks.</summary>
+    /// <summary>Gets the nonzero counts.</summary>
     /// <returns>A copy, ordered by state.</returns>
     internal IReadOnlyDictionary<TaskState, int> Read() =>
         new SortedDictionary<TaskState, int>(_counts.Where(static c => c.Value > 0).ToDictionary());
 
     /// <summary>Moves a task to another state.</summary>
-    /// <param name="from">The previous state. Null for a new task.</param>
-    /// <param name="to">The new state. Null for a deleted task.</param>
+    /// <param name="from">The previous state, or null for a new task.</param>
+    /// <param name="to">The new state, or null for a deleted task.</param>
     internal void Move(TaskState? from, TaskState? to)
     {
         Add(from, -1);

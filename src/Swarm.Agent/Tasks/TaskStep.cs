@@ -6,7 +6,7 @@ namespace Swarm.Agent.Tasks;
 /// <summary>The next step of a task.</summary>
 /// <param name="Kind">The kind of step.</param>
 /// <param name="Operation">The operation, for <see cref="TaskStepKind.Operate"/>.</param>
-/// <param name="Until">The end of the wait, for <see cref="TaskStepKind.Wait"/>. Null waits until the next input.</param>
+/// <param name="Until">The wake-up time for <see cref="TaskStepKind.Wait"/>, or null to wait for the next input.</param>
 /// <param name="Value">The task, for <see cref="TaskStepKind.Save"/> and <see cref="TaskStepKind.Update"/>.</param>
 internal readonly record struct TaskStep(
     TaskStepKind Kind,
@@ -15,7 +15,7 @@ internal readonly record struct TaskStep(
     StoredTask? Value = null
 );
 
-/// <summary>The kinds of steps of <see cref="TaskManagerMachine"/>.</summary>
+/// <summary>The kinds of step that <see cref="TaskManagerMachine"/> can request.</summary>
 internal enum TaskStepKind
 {
     /// <summary>Wait for the next input, or until the given time.</summary>
@@ -27,16 +27,16 @@ internal enum TaskStepKind
     /// <summary>Send the changed task to its controller.</summary>
     Update,
 
-    /// <summary>Wait until no node sends new connections to the task.</summary>
+    /// <summary>Wait until new connections are no longer routed to the task.</summary>
     Drain,
 
-    /// <summary>Execute an operation of the task state machine.</summary>
+    /// <summary>Execute a task lifecycle operation.</summary>
     Operate,
 
-    /// <summary>Remove the connections of the task to its networks.</summary>
+    /// <summary>Detach the task from its networks.</summary>
     Release,
 
-    /// <summary>Let the controller remove the remaining parts of the task.</summary>
+    /// <summary>Have the controller clean up the task's remaining resources.</summary>
     Remove,
 
     /// <summary>Delete the task from the state store.</summary>

@@ -12,16 +12,16 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Executes the steps of one task: saves its state, and calls its controller and its networks. Runs only in the agent's mailbox, one step at
-/// a time. The code of the executor runs in another mailbox, because it can block.
+/// Executes a task's steps one at a time, persisting its state and calling its controller and networks. Runs only in the agent's mailbox.
+/// Executor code may block, so it runs in a separate mailbox.
 /// </summary>
 /// <param name="machine">Receives the result of each step.</param>
-/// <param name="node">The networks and the volumes of the node.</param>
+/// <param name="node">The node's networks and volumes.</param>
 /// <param name="writer">Writes the state to disk.</param>
 /// <param name="mailbox">The agent's mailbox.</param>
-/// <param name="executorMailbox">The mailbox for the code of the executor.</param>
-/// <param name="clock">The clock for the results.</param>
-/// <param name="logger">Receives errors.</param>
+/// <param name="executorMailbox">The mailbox that runs executor code.</param>
+/// <param name="clock">The clock used to timestamp results.</param>
+/// <param name="logger">The logger.</param>
 internal sealed class TaskStepExecutor(
     TaskManagerMachine machine,
     NodeDependencies node,
@@ -41,14 +41,14 @@ internal sealed class TaskStepExecutor(
     private bool _hasStopBegun;
     private string _removeProblem = "";
 
-    /// <summary>The controller of the task. Null for a rejected task, and while the executor is not ready.</summary>
+    /// <summary>The task's controller, or null if the task was rejected or the executor is not ready.</summary>
     public ITaskController? Controller => Owned?.Controller;
 
     public OwnedController? Owned { get; set; }
 
     public TaskSupervisor? Supervisor { get; init; }
 
-    /// <summary>Called after each status is on disk.</summary>
+    /// <summary>Called after each status is persisted.</summary>
     public required Action StatusSaved { get; init; }
 
     private string Id => machine.Task.Id;
@@ -67,7 +67,7 @@ internal sealed class TaskStepExecutor(
             _ => throw new InvalidOperationException($"a step of the kind {step.Kind} needs no call"),
         };
 
-    /// <summary>Cancels the step in progress if the last change of the task made it useless.</summary>
+    /// <summary>Cancels the current step if a change to the task has made it obsolete.</summary>
     public void CancelIfObsolete()
     {
         if (_callEnd is not null && !_isInterrupted && (_isDraining ? machine.IsTerminating : machine.ShouldCancel(_operation)))
@@ -77,14 +77,14 @@ internal sealed class TaskStepExecutor(
         }
     }
 
-    /// <summary>Cancels the step in progress and ignores its result, because the agent stops.</summary>
+    /// <summary>Cancels the current step and discards its result when the agent stops.</summary>
     public void Detach()
     {
         _isDetached = true;
         Cancel();
     }
 
-    /// <summary>Reads the container and the ports of the task.</summary>
+    /// <summary>Reads the task's container and port status.</summary>
     public Task<TaskRuntimeStatus> ReadRuntimeStatusAsync() =>
         executorMailbox.RunAsync(() => _statusReader.ReadAsync(Controller, CancellationToken.None));
 
@@ -92,7 +92,7 @@ internal sealed class TaskStepExecutor(
     public Task DisposeControllerAsync() =>
         Controller is { } controller ? CallAsync(async _ => await controller.DisposeAsync(), "Dispose") : Task.CompletedTask;
 
-    /// <summary>Calls an event accessor of the controller, if it has the event. Never throws.</summary>
+    /// <summary>Adds or removes a status event handler if the controller supports it. Never throws.</summary>
     public void UseNotifier(Action<ITaskStatusNotifier> use)
     {
         try
@@ -116,7 +116,7 @@ internal sealed class TaskStepExecutor(
         }
     }
 
-    // Cancels in a separate mailbox turn, because callbacks can run inside the Cancel call.
+    // Defer to a later mailbox turn, because Cancel runs callbacks synchronously.
     private void Cancel()
     {
         if (_callEnd is { } end)
@@ -150,7 +150,7 @@ internal sealed class TaskStepExecutor(
         }
     }
 
-    // An error or a cancellation does not matter. The task must stop anyway.
+    // Best effort: the task must stop even if draining fails or is canceled.
     private async Task DrainAsync()
     {
         _isDraining = true;
@@ -195,7 +195,7 @@ internal sealed class TaskStepExecutor(
         var runtimeStatus = default(TaskRuntimeStatus);
         if (operation is not TaskOperation.Prepare || outcome.Kind is TaskOutcomeKind.Succeeded)
         {
-            // After Prepare, a container exists. Clients look for it while the task waits for its health check.
+            // Report the container as soon as Prepare creates it, because clients look it up while the health check is pending.
             await CallAsync(async token => runtimeStatus = await _statusReader.ReadAsync(Controller, token));
         }
 
@@ -239,14 +239,14 @@ internal sealed class TaskStepExecutor(
         }
     }
 
-    // After a restart of the machine, a prepared task must wait for its volumes again.
+    // After a reboot, even a prepared task must wait for its volumes again.
     private async Task CallWithVolumesAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)
     {
         await node.WhenVolumesAvailable(machine.Task, cancellationToken);
         await call(cancellationToken);
     }
 
-    // Only the first attempt to stop running work is delayed.
+    // Only the first attempt to stop a running task is delayed.
     private TimeSpan TakeStopDelay()
     {
         bool isDelayed = !_hasStopBegun && machine.Status.State == Api.TaskState.Running;
@@ -254,7 +254,7 @@ internal sealed class TaskStepExecutor(
         return isDelayed ? StopDelay.Get(machine.Task) : TimeSpan.Zero;
     }
 
-    // Runs in the mailbox for executors. The end of the timeout for draining cancels the delay.
+    // Runs in the executor mailbox. The delay is canceled if the drain times out.
     private async Task ShutdownAsync(TimeSpan delay, CancellationToken cancellationToken)
     {
         if (delay > TimeSpan.Zero)
@@ -281,8 +281,7 @@ internal sealed class TaskStepExecutor(
         await stop(cancellationToken);
     }
 
-    // Calls the executor's code. If it throws, only this task fails. The agent continues.
-    // Calls with a name count toward the executor's health.
+    // Calls executor code and returns any exception so that it affects only this task. Named calls count toward the executor's health.
     private async Task<Exception?> CallAsync(Func<CancellationToken, Task> call, string? name = null)
     {
         var end = new CancellationTokenSource();

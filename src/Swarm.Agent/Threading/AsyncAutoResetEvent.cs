@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Agent.Threading;
 
-/// <summary>Wakes one waiting loop. If no loop waits, the event stays set until the next wait. Use it only in one mailbox.</summary>
+/// <summary>
+/// An asynchronous auto-reset event for a single waiter. If there is no waiter, it stays set until the next wait. Use it from one mailbox
+/// only.
+/// </summary>
 internal sealed class AsyncAutoResetEvent
 {
     private TaskCompletionSource? _waiter;
     private bool _isSet;
 
-    /// <summary>Sets the event. Wakes the waiter now, or completes its next wait immediately.</summary>
+    /// <summary>Sets the event, releasing the current or next waiter.</summary>
     internal void Set()
     {
         if (_waiter is { } waiter)
@@ -22,7 +25,7 @@ internal sealed class AsyncAutoResetEvent
     }
 
     /// <summary>Waits until the event is set, then resets it.</summary>
-    /// <returns>Completes when the event was set.</returns>
+    /// <returns>A task that completes when the event is set.</returns>
     internal Task WaitAsync()
     {
         if (_isSet)

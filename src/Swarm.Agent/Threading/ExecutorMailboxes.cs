@@ -4,8 +4,8 @@ using Swarm.Core;
 namespace Swarm.Agent.Threading;
 
 /// <summary>
-/// The mailboxes that run the code of executors. This code can block its thread, for example while it starts a process. In the agent's
-/// mailbox, it would delay heartbeats. The number of mailboxes limits the number of blocked threads. Use it only in the agent's mailbox.
+/// A pool of mailboxes for executor code, which may block (for example, to start a process) and would otherwise delay heartbeats. The pool
+/// size caps the number of blocked threads. Use this class only in the agent's mailbox.
 /// </summary>
 internal sealed class ExecutorMailboxes
 {
@@ -17,7 +17,7 @@ internal sealed class ExecutorMailboxes
         _mailboxes = [.. Enumerable.Range(0, options.MaxExecutorThreads).Select(i => factory.Create($"executors-{options.NodeId}-{i}"))];
     }
 
-    /// <summary>Selects the mailbox for all calls of one task, or of one executor. They are distributed evenly.</summary>
+    /// <summary>Selects, round-robin, the mailbox that a task or executor uses for all its calls.</summary>
     internal Mailbox Next()
     {
         _next = (_next + 1) % _mailboxes.Length;

@@ -2,10 +2,10 @@
 namespace Swarm.Agent.Threading;
 
 /// <summary>
-/// Reads a value from a plugin that can respond late or never. If a read does not end in time, the previous value is used. The read
-/// continues, and a later call uses its result. So there is at most one read at a time. Use it only in one mailbox, without parallel calls.
+/// Reads a value from a plugin that may be slow or hang, falling back to the previous value on timeout. A later call reuses the pending
+/// read, so at most one is in flight. Use it from one mailbox only, without overlapping calls.
 /// </summary>
-/// <param name="read">Reads the value. Must be an async method that runs in this mailbox and handles its errors.</param>
+/// <param name="read">Reads the value. Must be an async method that runs in this mailbox and does not throw.</param>
 internal sealed class LatestValue<T>(Func<Task<T?>> read)
     where T : class
 {
@@ -13,8 +13,8 @@ internal sealed class LatestValue<T>(Func<Task<T?>> read)
     private T? _last;
 
     /// <summary>Gets the value.</summary>
-    /// <param name="limit">Ends the wait for the plugin.</param>
-    /// <returns>The value, or the previous value. Null if the plugin never returned one.</returns>
+    /// <param name="limit">Cancels the wait for the plugin.</param>
+    /// <returns>The most recent value, or null if the plugin has never returned one.</returns>
     internal async Task<T?> GetAsync(CancellationToken limit)
     {
         _reading ??= read();
@@ -25,7 +25,7 @@ internal sealed class LatestValue<T>(Func<Task<T?>> read)
         }
         catch (OperationCanceledException)
         {
-            // The read continues.
+            // Leave the read pending for a later call.
         }
 
         return _last;

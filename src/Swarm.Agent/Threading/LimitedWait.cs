@@ -4,19 +4,18 @@ using System.ComponentModel;
 namespace Swarm.Agent.Internal;
 
 /// <summary>
-/// Limits the wait for the code of plugins and executors. This code can ignore the cancellation of a call, for example because it blocks its
-/// thread. Use it only in a mailbox.
+/// Provides bounded waits for plugin and executor code, which may block or ignore cancellation. Use it only in a mailbox.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LimitedWait
 {
-    /// <summary>Waits until all calls have ended, but not longer than a limit. After the limit, the calls continue.</summary>
+    /// <summary>Waits for all calls to complete or for a timeout to elapse. Calls that time out keep running.</summary>
     /// <param name="calls">
-    /// The calls. Each must be an async method that runs in the current mailbox and handles its errors. Other tasks could continue on another
-    /// thread.
+    /// The calls to await. Each must come from a non-throwing async method running in the current mailbox; other tasks could resume on
+    /// another thread.
     /// </param>
-    /// <param name="limit">The maximum time for all calls together.</param>
-    /// <param name="time">The clock of the mailbox.</param>
+    /// <param name="limit">The total timeout.</param>
+    /// <param name="time">The mailbox's clock.</param>
     internal static async Task ForAllAsync(IReadOnlyList<Task> calls, TimeSpan limit, TimeProvider time)
     {
         using var end = new CancellationTokenSource(limit, time);
@@ -28,12 +27,12 @@ public static class LimitedWait
             }
             catch (OperationCanceledException)
             {
-                // The call continues.
+                // Leave the call running.
             }
         }
     }
 
-    /// <summary>Waits for a time. A cancellation ends the wait without an error. Works also outside of a mailbox.</summary>
+    /// <summary>Delays for the given time, returning early without throwing if canceled. Can also be used outside a mailbox.</summary>
     public static async Task DelayAsync(TimeSpan delay, TimeProvider time, CancellationToken cancellationToken)
     {
         try

@@ -7,12 +7,12 @@ using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 
 namespace Swarm.Agent.Volumes;
 
-/// <summary>Calls the node part of a storage plugin.</summary>
+/// <summary>Calls a storage plugin's CSI Node service.</summary>
 internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool needsDirectories)
 {
     private readonly Csi.Node.NodeClient _node = new(invoker);
 
-    /// <summary>Gets the id and the position of this node, as the plugin knows them.</summary>
+    /// <summary>Gets this node's ID and topology as reported by the plugin.</summary>
     internal async Task<NodeCSIInfo> DescribeAsync(CancellationToken cancellationToken)
     {
         Csi.NodeGetInfoResponse info = await _node.NodeGetInfoAsync(new Csi.NodeGetInfoRequest(), cancellationToken: cancellationToken);
@@ -25,7 +25,7 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
         };
     }
 
-    /// <summary>Makes a volume available. Repeated calls have no effect.</summary>
+    /// <summary>Publishes a volume on this node. This method is idempotent.</summary>
     internal async Task PublishAsync(
         VolumeAssignment volume,
         VolumePaths paths,
@@ -69,7 +69,7 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
         await _node.NodePublishVolumeAsync(publish, cancellationToken: cancellationToken);
     }
 
-    /// <summary>Releases a volume. Repeated calls have no effect.</summary>
+    /// <summary>Unpublishes a volume from this node. This method is idempotent.</summary>
     internal async Task UnpublishAsync(VolumeAssignment volume, VolumePaths paths, CancellationToken cancellationToken)
     {
         await _node.NodeUnpublishVolumeAsync(
@@ -84,7 +84,7 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
             );
             if (needsDirectories && Directory.Exists(paths.Staged))
             {
-                // The directory is empty, because nothing is mounted there now. Otherwise this call fails and deletes nothing.
+                // A non-recursive delete fails safely if the volume is unexpectedly still mounted.
                 Directory.Delete(paths.Staged);
             }
         }
@@ -95,7 +95,7 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
         }
     }
 
-    // The plugin can be replaced by a newer version at any time. So the response is not stored.
+    // Not cached, because the plugin can be upgraded at any time.
     private async Task<bool> HasStagingAsync(CancellationToken cancellationToken)
     {
         Csi.NodeGetCapabilitiesResponse response = await _node.NodeGetCapabilitiesAsync(

@@ -10,7 +10,9 @@ using Swarm.Rpc;
 
 namespace Swarm.Agent.Volumes;
 
-/// <content>Reports released volumes to the managers. Only then, another node can get a volume that one node at a time can use.</content>
+/// <content>
+/// Reports released volumes to the managers. A single-node volume cannot move to another node until its release is reported.
+/// </content>
 internal sealed partial class NodeVolumes
 {
     private readonly SortedSet<string> _released = new(StringComparer.Ordinal);
@@ -19,7 +21,7 @@ internal sealed partial class NodeVolumes
 
     internal void SessionOpened(SessionConnection connection)
     {
-        // The managers request the release again for all volumes for which they still wait.
+        // The managers resend any release requests that are still outstanding.
         _connection = connection;
         _released.Clear();
         SignalChange();
@@ -31,14 +33,19 @@ internal sealed partial class NodeVolumes
         SignalChange();
     }
 
-    /// <summary>Releases all volumes whose tasks have ended. Call this method before the agent stops, because nobody can do it later.</summary>
-    /// <returns>Completes when the volumes are released, or after <see cref="SwarmAgentOptions.DrainTimeout"/>.</returns>
+    /// <summary>
+    /// Releases volumes that are no longer in use. Call this before the agent stops, because nothing can release them afterward.
+    /// </summary>
+    /// <returns>
+    /// A task that completes when the volumes are released or the waits time out. The wait for the managers is limited to
+    /// <see cref="SwarmAgentOptions.DrainTimeout"/>.
+    /// </returns>
     internal async Task ReleaseUnusedAsync()
     {
-        // The managers request the release after they have received the states of the tasks.
+        // The managers request the release once they have received the task states.
         await WaitUntilAsync(() => _connection is null || (_released.Count == 0 && FindUnused().Count == 0), _options.DrainTimeout);
 
-        // An agent that stops soon after its start does not know its volumes from the managers.
+        // Also check the disk, because a recently started agent may not have received its volume assignments.
         IReadOnlyList<VolumeAssignment> stored = await LoadAsync();
         foreach (VolumeAssignment volume in FindUnused().Concat(stored.Where(v => !IsUsed(v.Id))).DistinctBy(static v => v.Id))
         {
@@ -97,7 +104,7 @@ internal sealed partial class NodeVolumes
             }
             catch (OperationCanceledException)
             {
-                // The session was closed. In the next session, the managers request the release again.
+                // The session closed. The managers will resend the release requests in the next one.
             }
         }
 

@@ -13,8 +13,8 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Volumes;
 
 /// <summary>
-/// The I/O adapter of <see cref="VolumesMachine"/>. Calls the storage plugins of this node, and reports released volumes. Runs only in the
-/// agent's mailbox, except <see cref="GetPath"/> and <see cref="WaitAsync"/>.
+/// Calls storage plugins on behalf of <see cref="VolumesMachine"/> and reports released volumes. Runs only in the agent's mailbox, except
+/// for <see cref="GetPath"/> and <see cref="WaitAsync"/>.
 /// </summary>
 internal sealed partial class NodeVolumes
 {
@@ -30,12 +30,14 @@ internal sealed partial class NodeVolumes
     private readonly SortedDictionary<string, LatestValue<NodeCSIInfo>> _descriptions = new(StringComparer.Ordinal);
     private ImmutableSortedSet<string> _published = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
-    /// <summary>Creates the object.</summary>
-    /// <param name="options">The options. Without plugins, the node rejects tasks with volumes.</param>
-    /// <param name="mailbox">The mailbox of the agent.</param>
-    /// <param name="pluginMailbox">Runs the calls to plugins, because access to their directories can block.</param>
-    /// <param name="logger">Receives errors.</param>
-    /// <param name="stopping">Cancelled when the agent stops. Volumes stay available, because tasks can continue without the agent.</param>
+    /// <summary>Initializes a new instance.</summary>
+    /// <param name="options">The agent options. If no plugins are configured, tasks that use volumes are rejected.</param>
+    /// <param name="mailbox">The agent's mailbox.</param>
+    /// <param name="pluginMailbox">The mailbox for plugin calls, which may block on directory access.</param>
+    /// <param name="logger">The logger.</param>
+    /// <param name="stopping">
+    /// A token that is canceled when the agent stops. Volumes stay published because tasks can outlive the agent.
+    /// </param>
     internal NodeVolumes(SwarmAgentOptions options, Mailbox mailbox, Mailbox pluginMailbox, ILogger logger, CancellationToken stopping)
     {
         _stopping = stopping;
@@ -50,16 +52,16 @@ internal sealed partial class NodeVolumes
     /// <summary>Gets a secret that a plugin needs.</summary>
     internal Func<string, Secret?> GetSecret { get; init; } = static _ => null;
 
-    /// <summary>Gets whether a task of this node still uses a volume.</summary>
+    /// <summary>Determines whether any task on this node is still using a volume.</summary>
     internal Func<string, bool> IsUsed { get; init; } = static _ => false;
 
-    /// <summary>Gets the path of a volume. Null if it is not available. Can be called from any thread.</summary>
+    /// <summary>Gets a volume's path, or null if it is unavailable. Can be called from any thread.</summary>
     internal string? GetPath(string id) =>
         Volatile.Read(ref _published).Contains(id) ? VolumePaths.Of(_options.VolumeDirectory, id).Published : null;
 
-    /// <summary>Reads which volumes this node has made available before a restart.</summary>
+    /// <summary>Loads the volumes that this node published before a restart.</summary>
     /// <returns>
-    /// The volumes. The managers can have removed them meanwhile. Empty if the disk does not respond within
+    /// The volumes, which the managers may since have removed, or an empty list if the disk does not respond within
     /// <see cref="SwarmAgentOptions.RpcTimeout"/>.
     /// </returns>
     internal async Task<IReadOnlyList<VolumeAssignment>> LoadAsync()
@@ -82,23 +84,23 @@ internal sealed partial class NodeVolumes
         }
     }
 
-    /// <summary>Makes a volume available.</summary>
+    /// <summary>Publishes a volume on this node.</summary>
     internal void Put(VolumeAssignment volume)
     {
         _machine.Put(volume, _clock.Now);
         Continue();
     }
 
-    /// <summary>Releases a volume after the work of its last task has ended.</summary>
+    /// <summary>Releases a volume once its last task has stopped.</summary>
     internal void Remove(VolumeAssignment volume, bool isAwaited)
     {
-        // From now on, new tasks wait until the volume is available again.
+        // Make new tasks wait until the volume is published again.
         Volatile.Write(ref _published, _published.Remove(volume.Id));
         _machine.Remove(volume, isAwaited, _clock.Now);
         Continue();
     }
 
-    /// <summary>Starts the calls that are due. Call this method after a task has ended.</summary>
+    /// <summary>Starts any plugin calls that are due. Call this after a task stops.</summary>
     internal void Continue()
     {
         if (_stopping.IsCancellationRequested)
@@ -114,11 +116,11 @@ internal sealed partial class NodeVolumes
         _timer.Set(_machine.NextDue);
     }
 
-    /// <summary>Describes this node as its plugins know it. Plugins that do not respond are missing, so the node gets no tasks for them.</summary>
-    /// <param name="limit">
-    /// Ends the wait for the plugins. For a plugin whose call still continues, the previous description is used.
-    /// </param>
-    /// <returns>The description. Null if the node has no plugins.</returns>
+    /// <summary>
+    /// Collects node information from the plugins. Plugins that fail are omitted, so the node receives no tasks that need them.
+    /// </summary>
+    /// <param name="limit">Cancels the wait. The previous description is used for any plugin whose call is still pending.</param>
+    /// <returns>The description, or null if the node has no plugins.</returns>
     internal async Task<NodeDescription?> DescribeAsync(CancellationToken limit)
     {
         if (_options.VolumePlugins is not { Names.Count: > 0 } plugins)
@@ -126,7 +128,7 @@ internal sealed partial class NodeVolumes
             return null;
         }
 
-        // All calls run at the same time, so that a plugin that does not respond does not delay the others.
+        // Query plugins concurrently so that an unresponsive one does not delay the others.
         Task<NodeCSIInfo?>[] calls = [.. plugins.Names.Select(name => DescribeAsync(name, limit))];
         var description = new NodeDescription();
         foreach (Task<NodeCSIInfo?> call in calls)
@@ -140,8 +142,8 @@ internal sealed partial class NodeVolumes
         return description;
     }
 
-    /// <summary>Waits until all volumes of a task are available. Can be called from any thread.</summary>
-    /// <returns>Completes when the volumes are available.</returns>
+    /// <summary>Waits until all of a task's volumes are available. Can be called from any thread.</summary>
+    /// <returns>A task that completes when the volumes are available.</returns>
     /// <exception cref="TaskControllerException">A volume did not become available in time.</exception>
     internal Task WaitAsync(ClusterTask task, CancellationToken cancellationToken) =>
         task.GetVolumes().All(v => GetPath(v.Id) is not null)
@@ -173,7 +175,8 @@ internal sealed partial class NodeVolumes
         return info;
     }
 
-    // The result of InvokeAsync would end a limited wait on another thread.
+    // Await here so that the task completes in this mailbox. Calling WaitAsync directly on the InvokeAsync task would resume on another
+    // thread.
     private async Task<IReadOnlyList<VolumeAssignment>> ReadRecordsAsync() =>
         await _pluginMailbox.InvokeAsync(() => VolumeRecords.Load(_options.VolumeDirectory, reason => LogRecordNotRead(_logger, reason)));
 
@@ -189,7 +192,7 @@ internal sealed partial class NodeVolumes
 
     private async Task WaitForChangeAsync(CancellationToken cancellationToken)
     {
-        // Task.WaitAsync would continue on another thread.
+        // Avoid Task.WaitAsync, which would resume on another thread.
         var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _waiters.Add(waiter);
         using (cancellationToken.Register(static waiter => ((TaskCompletionSource)waiter!).TrySetResult(), waiter))
@@ -203,7 +206,7 @@ internal sealed partial class NodeVolumes
 
     private async Task WaitInMailboxAsync(ClusterTask task, CancellationToken cancellationToken)
     {
-        // Without a manager, the node cannot know whether the volume will be available.
+        // Time out only while connected, because without a manager the node cannot tell whether the volume will become available.
         SessionConnection? connection = _connection;
         TimeSpan GetLimit() => connection is null ? Timeout.InfiniteTimeSpan : _options.VolumeTimeout;
         using var limit = new CancellationTokenSource(GetLimit(), _mailbox.Time);
@@ -231,7 +234,7 @@ internal sealed partial class NodeVolumes
         }
     }
 
-    // The method returns void, because no caller waits for it. It reports every result to the state machine.
+    // Runs in the background and reports its result to the state machine.
     private async Task RunAsync(VolumeStep step)
     {
         VolumePaths paths = VolumePaths.Of(_options.VolumeDirectory, step.Volume.Id);
@@ -275,7 +278,7 @@ internal sealed partial class NodeVolumes
             StringComparer.Ordinal
         );
 
-    // Returns the error text, or an empty string for success.
+    // Returns the error message, or an empty string on success.
     private async Task<string> CallAsync(string name, TimeSpan timeout, Func<NodeVolumePlugin, CancellationToken, Task> call)
     {
         if (_options.VolumePlugins is not { } plugins || plugins.Find(name) is not { } invoker)
@@ -292,7 +295,7 @@ internal sealed partial class NodeVolumes
         }
         catch (Exception e)
         {
-            // The code of the plugin or the access to its directories failed. The machine tries again.
+            // The plugin call or directory access failed. The state machine will retry.
             return limit.IsCancellationRequested
                 ? $"plugin {name} did not respond within {timeout.TotalSeconds:0.###} s"
                 : ErrorText.Of(e).ReplaceLineEndings(" ");

@@ -7,18 +7,17 @@ using Swarm.Unix.Internal;
 namespace Swarm.Agent.Volumes;
 
 /// <summary>
-/// Files that describe the cluster volumes of this node. With them, the node can release a volume after a restart, also if the managers no
-/// longer know it.
+/// Records this node's cluster volumes on disk so that it can release them after a restart, even if the managers no longer track them.
 /// </summary>
 internal static class VolumeRecords
 {
     private const string Folder = "records";
     private const string NewSuffix = ".new";
 
-    /// <summary>Gets the path of the file of a volume.</summary>
+    /// <summary>Gets the path of a volume's record file.</summary>
     internal static string PathOf(string directory, string id) => Path.Combine(directory, Folder, id);
 
-    /// <summary>Writes the file of a volume. Call this method before the first call to the plugin.</summary>
+    /// <summary>Writes a volume's record file. Call this before the first plugin call.</summary>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the file cannot be written, for example because the disk is full or read-only.
     /// </exception>
@@ -27,7 +26,7 @@ internal static class VolumeRecords
         string folder = Path.GetDirectoryName(path)!;
         try
         {
-            // Plugins can put confidential values into the description.
+            // The record may contain sensitive values from the plugin.
             PrivateFiles.CreateDirectory(folder);
             File.WriteAllBytes(path + NewSuffix, volume.ToByteArray());
             PrivateFiles.Move(path + NewSuffix, path, overwrite: true);
@@ -42,9 +41,9 @@ internal static class VolumeRecords
         }
     }
 
-    /// <summary>Reads the files of all volumes.</summary>
-    /// <param name="directory">The directory for all volumes.</param>
-    /// <param name="onError">Receives the reason for each file that cannot be read. The other files are still read.</param>
+    /// <summary>Reads all volume records.</summary>
+    /// <param name="directory">The root volume directory.</param>
+    /// <param name="onError">Called with the error for each unreadable file, which is then skipped.</param>
     internal static IReadOnlyList<VolumeAssignment> Load(string directory, Action<string> onError)
     {
         string folder = Path.Combine(directory, Folder);
@@ -68,7 +67,7 @@ internal static class VolumeRecords
         return volumes;
     }
 
-    // If the machine lost power, a file can be incomplete. Then the volume is not mounted any more.
+    // A power loss can leave a partial file. Skipping it is safe because the volume is no longer mounted.
     private static VolumeAssignment? TryRead(string file, Action<string> onError)
     {
         try
@@ -97,9 +96,9 @@ internal static class VolumeRecords
     private static bool IsDiskError(Exception error) => error is IOException or UnauthorizedAccessException;
 }
 
-/// <summary>The paths of one cluster volume on this node.</summary>
-/// <param name="Staged">The directory in which the plugin prepares the volume.</param>
-/// <param name="Published">The path at which tasks use the volume.</param>
+/// <summary>A cluster volume's paths on this node.</summary>
+/// <param name="Staged">The plugin's staging directory.</param>
+/// <param name="Published">The path at which tasks access the volume.</param>
 /// <param name="Record">The file that describes the volume (<see cref="VolumeRecords"/>).</param>
 internal sealed record VolumePaths(string Staged, string Published, string Record)
 {

@@ -5,12 +5,12 @@ using Swarm.Core;
 namespace Swarm.Agent.Volumes;
 
 /// <summary>
-/// Decides which calls the plugins for cluster volumes need. Each volume has at most one call in flight. Failed calls are repeated with
-/// exponential backoff. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Schedules plugin calls for cluster volumes, with at most one in flight per volume, and retries failures with exponential backoff. This
+/// state machine is deterministic, uses no clock or I/O, and is not thread-safe.
 /// </summary>
 internal sealed class VolumesMachine
 {
-    // SwarmKit uses the same first delay. Its last delay is 10 minutes, which is long for a task that waits.
+    // The initial delay matches SwarmKit's, but its 10-minute cap is too long for a waiting task.
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
 
@@ -21,7 +21,7 @@ internal sealed class VolumesMachine
         Available,
         Released,
 
-        /// <summary>The managers wait for the report that the volume is released.</summary>
+        /// <summary>Release the volume and notify the managers, which are waiting for confirmation.</summary>
         ReleasedAndReported,
     }
 
@@ -30,23 +30,23 @@ internal sealed class VolumesMachine
         /// <summary>The next call starts at <see cref="Entry.Due"/>.</summary>
         Waiting,
 
-        /// <summary>The volume waits for the end of a task.</summary>
+        /// <summary>The volume cannot be released until a task stops using it.</summary>
         Blocked,
         InFlight,
 
-        /// <summary>The managers have changed the volume since the call in flight started. So another call follows.</summary>
+        /// <summary>The volume changed during the in-flight call, so another call is needed.</summary>
         InFlightOutdated,
         Done,
     }
 
-    /// <summary>The time of the next retry. Null if there is none.</summary>
+    /// <summary>The time of the next retry, or null if none is scheduled.</summary>
     internal DateTimeOffset? NextDue =>
         _entries.Values.Where(static e => e.Call == CallState.Waiting).Select(static e => (DateTimeOffset?)e.Due).Min();
 
-    /// <summary>Gets the volumes that are or were available, and are not released yet.</summary>
+    /// <summary>Gets the volumes that have not been released yet.</summary>
     internal IEnumerable<VolumeAssignment> Volumes => _entries.Values.Select(static e => e.Volume);
 
-    /// <summary>Makes a volume available, or applies its changed definition.</summary>
+    /// <summary>Schedules a new or changed volume for publishing.</summary>
     internal void Put(VolumeAssignment volume, DateTimeOffset now)
     {
         if (_entries.TryGetValue(volume.Id, out Entry? entry) && !entry.IsRemoved && entry.Volume.Equals(volume))
@@ -57,12 +57,12 @@ internal sealed class VolumesMachine
         Set(volume, Goal.Available, now);
     }
 
-    /// <summary>Releases a volume, also if it is unknown.</summary>
+    /// <summary>Schedules a volume for release, even if it is unknown.</summary>
     internal void Remove(VolumeAssignment volume, bool isAwaited, DateTimeOffset now) =>
         Set(volume, isAwaited ? Goal.ReleasedAndReported : Goal.Released, now);
 
-    /// <summary>Gets the calls that must start now.</summary>
-    /// <param name="isUsed">Whether a task still uses a volume. Then the volume is not released yet.</param>
+    /// <summary>Gets the calls that are due.</summary>
+    /// <param name="isUsed">Determines whether a task is still using a volume, which defers its release.</param>
     internal IReadOnlyList<VolumeStep> Next(Func<string, bool> isUsed, DateTimeOffset now)
     {
         var steps = new List<VolumeStep>();
@@ -83,10 +83,10 @@ internal sealed class VolumesMachine
         return steps;
     }
 
-    /// <summary>Processes the end of a call.</summary>
+    /// <summary>Records the result of a call.</summary>
     /// <param name="step">The call.</param>
-    /// <param name="error">The error. Empty after success.</param>
-    /// <returns>True if the managers wait for the report that the volume is released.</returns>
+    /// <param name="error">The error message, or an empty string on success.</param>
+    /// <returns>True if the volume was released and the managers are waiting for confirmation.</returns>
     internal bool Ended(VolumeStep step, string error, DateTimeOffset now)
     {
         Entry entry = _entries[step.Volume.Id];
@@ -119,7 +119,7 @@ internal sealed class VolumesMachine
 
     internal bool IsAvailable(string id) => _entries.GetValueOrDefault(id) is { Call: CallState.Done, Goal: Goal.Available };
 
-    /// <summary>Gets the error of the last call for a volume. Empty if there is none.</summary>
+    /// <summary>Gets the error from a volume's last call, or an empty string if there is none.</summary>
     internal string ErrorOf(string id) => _entries.GetValueOrDefault(id)?.Error ?? "";
 
     private void Set(VolumeAssignment volume, Goal goal, DateTimeOffset now)
@@ -156,6 +156,6 @@ internal sealed class VolumesMachine
     }
 }
 
-/// <summary>A call to the plugin of a cluster volume.</summary>
-/// <param name="IsRemoved">True to release the volume, false to make it available.</param>
+/// <summary>A plugin call for a cluster volume.</summary>
+/// <param name="IsRemoved">True to release the volume; false to publish it.</param>
 internal sealed record VolumeStep(VolumeAssignment Volume, bool IsRemoved);

@@ -5,50 +5,50 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Swarm.Aspire.Composing;
 
-/// <summary>The resources of an application that become services of a cluster, with their endpoints. Immutable.</summary>
+/// <summary>The Aspire resources that are deployed as cluster services, with their endpoints. Immutable.</summary>
 internal sealed class ApplicationServices
 {
-    // Some resources are replaced by others with the same name. References can contain the old resource.
+    // Keyed by name, because a resource can be replaced by another of the same name while references still point to the original.
     private readonly Dictionary<string, IReadOnlyList<ServiceEndpoint>> _endpoints;
 
-    /// <summary>Finds the resources.</summary>
+    /// <summary>Collects the resources that target the environment.</summary>
     public ApplicationServices(SwarmEnvironmentResource environment, DistributedApplicationModel model)
     {
         Resources = [.. model.GetComputeResources().Where(environment.IsTargetOf)];
         _endpoints = Resources.ToDictionary(static r => r.Name, ServiceEndpoint.Read, StringComparer.OrdinalIgnoreCase);
     }
 
-    /// <summary>Gets the resources, in the order of the application.</summary>
+    /// <summary>Gets the resources in application model order.</summary>
     public IReadOnlyList<IResource> Resources { get; }
 
-    /// <summary>Gets the name of the service of a resource. Other services find it by this name.</summary>
-    /// <returns>The name in lower case.</returns>
+    /// <summary>Gets a resource's service name, which other services use to reach it.</summary>
+    /// <returns>The lowercase resource name.</returns>
     public static string GetName(IResource resource) => resource.Name.ToLowerInvariant();
 
-    /// <summary>Gets whether a resource becomes a service of this cluster.</summary>
-    /// <returns>True for projects and containers of the environment.</returns>
+    /// <summary>Determines whether a resource is deployed to this cluster.</summary>
+    /// <returns>True for projects and containers that target the environment.</returns>
     public bool Contains(IResource resource) => _endpoints.ContainsKey(resource.Name);
 
     /// <summary>Gets the endpoints of a resource.</summary>
-    /// <returns>The endpoints. Empty if the resource does not become a service.</returns>
+    /// <returns>The endpoints, or an empty list if the resource is not deployed to this cluster.</returns>
     public IReadOnlyList<ServiceEndpoint> GetEndpoints(IResource resource) => _endpoints.GetValueOrDefault(resource.Name, []);
 
-    /// <summary>Finds the endpoint of a reference.</summary>
-    /// <returns>The endpoint. Null if its resource does not become a service of this cluster.</returns>
+    /// <summary>Resolves an endpoint reference.</summary>
+    /// <returns>The endpoint, or null if its resource is not deployed to this cluster.</returns>
     public ServiceEndpoint? FindEndpoint(EndpointReference reference) =>
         GetEndpoints(reference.Resource)
             .FirstOrDefault(e => string.Equals(e.Name, reference.EndpointName, StringComparison.OrdinalIgnoreCase));
 }
 
-/// <summary>An endpoint of a resource, as other services in the cluster see it. Immutable.</summary>
+/// <summary>A resource endpoint as seen by other services in the cluster. Immutable.</summary>
 /// <param name="Name">The name of the endpoint.</param>
-/// <param name="Scheme">The scheme of its URL.</param>
-/// <param name="Port">The port in the container.</param>
-/// <param name="PublishedPort">The port on the nodes. Null if the cluster selects it.</param>
+/// <param name="Scheme">The URL scheme.</param>
+/// <param name="Port">The container port.</param>
+/// <param name="PublishedPort">The port published on the nodes, or null to let the cluster assign one.</param>
 /// <param name="IsExternal">True if clients outside the cluster use it.</param>
 /// <param name="IsUdp">True for UDP, false for TCP.</param>
 /// <param name="IsTls">True if the container expects TLS.</param>
-/// <param name="IsHttpsByDefault">True if it has https only during development. In the cluster, it uses http.</param>
+/// <param name="IsHttpsByDefault">True if the endpoint uses HTTPS only in development, and HTTP in the cluster.</param>
 internal sealed record ServiceEndpoint(
     string Name,
     string Scheme,
@@ -60,12 +60,12 @@ internal sealed record ServiceEndpoint(
     bool IsHttpsByDefault
 )
 {
-    // The default of .NET's container images.
+    // The default port in .NET container images.
     private const int DefaultPort = 8080;
 
     public static IReadOnlyList<ServiceEndpoint> Read(IResource resource) => [.. resource.ResolveEndpoints().Select(Create)];
 
-    /// <summary>Gets a part of the endpoint, for example its URL.</summary>
+    /// <summary>Formats an endpoint property, such as its URL.</summary>
     public string GetText(string host, EndpointProperty property)
     {
         string port = Port.ToString(CultureInfo.InvariantCulture);
@@ -84,7 +84,7 @@ internal sealed record ServiceEndpoint(
     {
         EndpointAnnotation endpoint = resolved.Endpoint;
 
-        // Projects get their certificate for https from the development machine.
+        // Projects rely on the development machine's HTTPS certificate, which the cluster does not have.
         bool isHttpsByDefault = endpoint.UriScheme == "https" && resolved.TargetPort.Value is null;
         bool isPublishedPortGiven = resolved.ExposedPort is { IsAllocated: false, IsImplicit: false };
         return new ServiceEndpoint(

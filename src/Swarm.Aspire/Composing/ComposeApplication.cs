@@ -10,10 +10,10 @@ using Swarm.Core;
 
 namespace Swarm.Aspire.Composing;
 
-/// <summary>An application as the text of a Compose file. The values of its variables are separate. Immutable.</summary>
+/// <summary>An application rendered as a Compose file, with variable values kept separately. Immutable.</summary>
 internal sealed class ComposeApplication
 {
-    /// <summary>The name of the file. It also appears in error messages.</summary>
+    /// <summary>The Compose file name, which also appears in error messages.</summary>
     public const string FileName = "compose.yaml";
 
     private static readonly JsonSerializerOptions _json = new()
@@ -30,23 +30,23 @@ internal sealed class ComposeApplication
         Warnings = warnings;
     }
 
-    /// <summary>Gets the text of the file.</summary>
+    /// <summary>Gets the file contents.</summary>
     public string Text { get; }
 
-    /// <summary>Gets the variables of the file, ordered by name.</summary>
+    /// <summary>Gets the file's variables, ordered by name.</summary>
     public IReadOnlyCollection<ComposeVariable> Variables { get; }
 
-    /// <summary>Gets the secrets: their names in the file, and the names of their variables.</summary>
+    /// <summary>Gets a map from Compose secret names to variable names.</summary>
     public IReadOnlyDictionary<string, string> Secrets { get; }
 
-    /// <summary>Gets the problems that did not prevent the writing.</summary>
+    /// <summary>Gets the warnings raised while generating the file.</summary>
     public IReadOnlyCollection<string> Warnings { get; }
 
-    /// <summary>Writes an application.</summary>
-    /// <param name="environment">The environment of the cluster.</param>
-    /// <param name="execution">The context for the callbacks of the application.</param>
-    /// <param name="cancellationToken">Cancels the callbacks of the application.</param>
-    /// <returns>The file.</returns>
+    /// <summary>Generates the Compose file for an application.</summary>
+    /// <param name="environment">The target environment.</param>
+    /// <param name="execution">The execution context passed to resource callbacks.</param>
+    /// <param name="cancellationToken">Cancels the resource callbacks.</param>
+    /// <returns>The generated file.</returns>
     /// <exception cref="SwarmException">A resource cannot run in a cluster.</exception>
     public static async Task<ComposeApplication> CreateAsync(
         SwarmEnvironmentResource environment,
@@ -90,7 +90,7 @@ internal sealed class ComposeApplication
         return new ComposeApplication(Format(file), variables, [.. values.Warnings, .. storage.Warnings]);
     }
 
-    // JSON is valid YAML. This also checks the changes of the user.
+    // JSON is valid YAML, so the Compose formatter can read it. This also validates the user's customizations.
     private static string Format(JsonObject file)
     {
         byte[] json = Encoding.UTF8.GetBytes(file.ToJsonString(_json));

@@ -4,19 +4,18 @@ using Aspire.Hosting.ApplicationModel;
 namespace Swarm.Aspire.Composing;
 
 /// <summary>
-/// Collects the variables and secrets of a Compose file while it is written. Each value has its own variable. Not thread-safe.
+/// Collects variables and secrets while a Compose file is generated, with one variable per distinct value. Not thread-safe.
 /// </summary>
 internal sealed class ComposeVariables
 {
     private readonly SortedDictionary<string, ComposeVariable> _all = new(StringComparer.Ordinal);
 
-    // The value to which each name belongs.
+    // Maps each reserved variable name to its value.
     private readonly Dictionary<string, (object Value, int Encodings)> _names = new(StringComparer.Ordinal);
 
     /// <summary>Creates an empty collection.</summary>
     /// <param name="parameters">
-    /// The names of the parameters of the application. Their variables get these names first. So the names do not depend on the order of
-    /// the resources.
+    /// The application's parameter names. They are reserved first so that variable names do not depend on resource order.
     /// </param>
     public ComposeVariables(IEnumerable<string> parameters)
     {
@@ -29,11 +28,11 @@ internal sealed class ComposeVariables
     /// <summary>Gets the variables, ordered by name.</summary>
     public IReadOnlyCollection<ComposeVariable> All => _all.Values;
 
-    /// <summary>Gets the secrets that services use: their names in the Compose file, and the names of their variables.</summary>
+    /// <summary>Gets a map from Compose secret names to variable names, for the secrets in use.</summary>
     public SortedDictionary<string, string> Secrets { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Adds the image of a resource that the application builds.</summary>
-    /// <returns>The text for the Compose file. Without a value, the file is not valid.</returns>
+    /// <summary>Adds a variable for an image that the application builds.</summary>
+    /// <returns>A Compose reference that requires the variable to have a value.</returns>
     public string AddImage(IResource resource)
     {
         string name = GetName(CreateName(resource.Name) + "_IMAGE", resource);
@@ -41,19 +40,19 @@ internal sealed class ComposeVariables
         return $"${{{name}:?}}";
     }
 
-    /// <summary>Adds a value that is not secret.</summary>
+    /// <summary>Adds a variable that is interpolated into the Compose file.</summary>
     /// <param name="label">The name of the value.</param>
     /// <param name="source">The source of the value.</param>
-    /// <param name="encodings">How many times the value must be encoded as a part of a URL.</param>
-    /// <param name="isSecret">True if the value must not be in files. It can still be in the spec of a service.</param>
-    /// <returns>The text for the Compose file.</returns>
+    /// <param name="encodings">The number of times to URL-encode the value.</param>
+    /// <param name="isSecret">True to keep the value out of generated files. It may still appear in a service spec.</param>
+    /// <returns>The Compose variable reference.</returns>
     public string Add(string label, IValueProvider source, int encodings, bool isSecret = false) =>
         $"${{{AddValue(label, source, encodings, isSecret, isInText: true)}}}";
 
     /// <summary>Adds a secret.</summary>
     /// <param name="label">The name of the value.</param>
     /// <param name="source">The source of the value.</param>
-    /// <param name="encodings">How many times the value must be encoded as a part of a URL.</param>
+    /// <param name="encodings">The number of times to URL-encode the value.</param>
     /// <returns>The name of the secret in the Compose file.</returns>
     public string AddSecret(string label, IValueProvider source, int encodings)
     {
@@ -72,7 +71,7 @@ internal sealed class ComposeVariables
 
     private string AddValue(string label, IValueProvider source, int encodings, bool isSecret, bool isInText)
     {
-        // Only expressions identify their values. Other sources can have the same label, but different values.
+        // Only a manifest expression uniquely identifies a value. Other sources may share a label but differ in value.
         object value = source is IManifestExpressionProvider ? label : source;
         string name = GetName(CreateName(label) + string.Concat(Enumerable.Repeat("_URI", encodings)), value, encodings);
         string description = encodings == 0 ? label : $"{label}, encoded as a part of a URL";
@@ -85,7 +84,7 @@ internal sealed class ComposeVariables
         return name;
     }
 
-    // Adds a number if the name belongs to another value. The same value always gets the same name.
+    // Appends a number if the name is taken by another value. The same value always gets the same name.
     private string GetName(string text, object value, int encodings = 0)
     {
         string name = text;
@@ -98,27 +97,27 @@ internal sealed class ComposeVariables
     }
 }
 
-/// <summary>A value that is not in the Compose file, because it differs between deployments or is secret. Immutable.</summary>
+/// <summary>A value kept out of the Compose file because it is secret or varies between deployments. Immutable.</summary>
 /// <param name="Name">The name of the variable.</param>
-/// <param name="Description">What the value is.</param>
-/// <param name="IsSecret">True if the value must not be in files.</param>
+/// <param name="Description">A description of the value.</param>
+/// <param name="IsSecret">True to keep the value out of generated files.</param>
 internal sealed record ComposeVariable(string Name, string Description, bool IsSecret)
 {
-    /// <summary>Gets the source of the value. Null for an image.</summary>
+    /// <summary>Gets the source of the value, or null for an image.</summary>
     public IValueProvider? Source { get; init; }
 
-    /// <summary>Gets whether a part of the Compose file contains the value as a text, for example an argument.</summary>
+    /// <summary>Gets whether the value is interpolated directly into the Compose file, for example in an argument.</summary>
     public bool IsInText { get; init; }
 
-    /// <summary>Gets how many times the value must be encoded as a part of a URL. 0 for most values.</summary>
+    /// <summary>Gets the number of times to URL-encode the value, usually 0.</summary>
     public int Encodings { get; init; }
 
-    /// <summary>Gets the resource whose image is the value. Null for other values.</summary>
+    /// <summary>Gets the resource whose image this variable names, if any.</summary>
     public IResource? Image { get; init; }
 
-    /// <summary>Encodes a text as a part of a URL.</summary>
-    /// <param name="times">How many times. More than once if the URL is itself a part of another URL.</param>
-    /// <returns>The encoded text.</returns>
+    /// <summary>URL-encodes a string.</summary>
+    /// <param name="times">The number of times to encode it. Nested URLs need more than one.</param>
+    /// <returns>The encoded string.</returns>
     public static string Encode(string text, int times)
     {
         string encoded = text;
@@ -131,7 +130,7 @@ internal sealed record ComposeVariable(string Name, string Description, bool IsS
     }
 
     /// <summary>Reads the value from its source.</summary>
-    /// <returns>The value. Null if it is missing, or if the value is an image.</returns>
+    /// <returns>The value, or null if it is missing or the variable names an image.</returns>
     public async Task<string?> ReadAsync(CancellationToken cancellationToken)
     {
         string? value = Source is null ? null : await Source.GetValueAsync(cancellationToken);

@@ -6,11 +6,11 @@ using Aspire.Hosting.ApplicationModel;
 
 namespace Swarm.Aspire.Composing;
 
-/// <summary>Writes the HTTP probe of a resource as a health check. Docker runs health checks as commands in the container.</summary>
+/// <summary>Converts a resource's HTTP probe to a Docker health check, which runs as a command inside the container.</summary>
 internal static class HealthCheckWriter
 {
-    // Images contain different programs for this: Alpine has wget, and Debian has bash. A response with an error status is a failure. Users
-    // see the output of a failed check.
+    // Uses whichever tool the image has: Alpine ships wget, and Debian ships bash. An HTTP error status fails the check, and the output is
+    // shown to the user.
     private static readonly string Request = """
         url="http://127.0.0.1:$0$1";
         if command -v wget >/dev/null; then wget -q -O /dev/null "$url";
@@ -23,11 +23,12 @@ internal static class HealthCheckWriter
         fi || { echo "$url does not respond with success"; exit 1; }
         """.ReplaceLineEndings(" ");
 
-    /// <summary>Writes the health check of a resource.</summary>
-    /// <returns>The section of the Compose file. Null if the resource has no probe.</returns>
+    /// <summary>Generates a resource's health check.</summary>
+    /// <returns>The <c>healthcheck</c> section, or null if the resource has no probe.</returns>
     public static JsonObject? Write(IResource resource, ApplicationServices services)
     {
-        // Docker has only one health check. The others would also accept a task that cannot serve requests yet.
+        // Docker allows only one health check. Prefer the readiness probe, since the others can pass before the task is able to serve
+        // requests.
         EndpointProbeAnnotation? probe = resource
             .Annotations.OfType<EndpointProbeAnnotation>()
             .OrderBy(static p => p.Type == ProbeType.Readiness ? 0 : 1)

@@ -7,10 +7,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Aspire.Composing;
 
-/// <summary>Writes a resource as a service of a Compose file. Not thread-safe.</summary>
-/// <param name="execution">The context for the callbacks of the application.</param>
-/// <param name="services">The services of the cluster.</param>
-/// <param name="variables">Collects the variables of the file.</param>
+/// <summary>Converts a resource to a Compose service. Not thread-safe.</summary>
+/// <param name="execution">The execution context passed to resource callbacks.</param>
+/// <param name="services">The services being deployed.</param>
+/// <param name="variables">Collects the file's variables.</param>
 /// <param name="values">Writes environment variables and arguments.</param>
 /// <param name="storage">Writes mounts.</param>
 internal sealed class ServiceWriter(
@@ -21,10 +21,10 @@ internal sealed class ServiceWriter(
     StorageWriter storage
 )
 {
-    // Clients and the nodes need this time to notice that a task will stop. So no request fails during an update.
+    // Gives clients and nodes time to notice that a task is stopping, so that requests do not fail during an update.
     private static readonly TimeSpan _stopDelay = TimeSpan.FromSeconds(2);
 
-    /// <summary>Writes a resource.</summary>
+    /// <summary>Generates a resource's service definition.</summary>
     /// <exception cref="SwarmException">A value refers to a resource that is not deployed.</exception>
     public async Task<JsonObject> WriteAsync(IResource resource, CancellationToken cancellationToken)
     {
@@ -119,7 +119,7 @@ internal sealed class ServiceWriter(
         }
     }
 
-    // Projects have no certificate in the cluster. So they cannot listen on a port for https, and clients must not prefer https.
+    // Projects have no certificate in the cluster, so they cannot listen on HTTPS and clients must not prefer it.
     private bool IsForMissingHttps(IResource resource, string name, object value) =>
         name == "HTTPS_PORTS"
             ? !services.GetEndpoints(resource).Any(static e => e.Scheme == "https")
@@ -127,12 +127,12 @@ internal sealed class ServiceWriter(
                 && value is EndpointReference reference
                 && services.FindEndpoint(reference) is { IsHttpsByDefault: true };
 
-    // Services reach each other without published ports.
+    // Only external endpoints are published. Services reach each other directly.
     private void WritePorts(IResource resource, JsonObject service)
     {
         ServiceEndpoint[] external = [.. services.GetEndpoints(resource).Where(static e => e.IsExternal)];
 
-        // A project has the same port for http and https. The cluster publishes it once.
+        // A project's HTTP and HTTPS endpoints map to the same port, so publish it only once.
         ServiceEndpoint[] published =
         [
             .. external
@@ -180,7 +180,7 @@ internal sealed class ServiceWriter(
 
     private JsonObject WriteDeployment(IResource resource, bool isExclusive)
     {
-        // If another resource waits until this one has completed, it is work that ends.
+        // A resource is a batch job if another resource waits for it to complete.
         bool isBatchJob = services
             .Resources.SelectMany(static r => r.Annotations.OfType<WaitAnnotation>())
             .Any(w => w.WaitType == WaitType.WaitForCompletion && w.Resource.Name == resource.Name);

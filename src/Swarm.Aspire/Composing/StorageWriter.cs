@@ -5,26 +5,26 @@ using Aspire.Hosting.ApplicationModel;
 namespace Swarm.Aspire.Composing;
 
 /// <summary>
-/// Writes the mounts of containers. The nodes do not have the files of the development machine, so a mounted file becomes a config of the
-/// cluster. Not thread-safe.
+/// Converts container mounts to Compose syntax. Mounted files become cluster configs, because nodes cannot access the development machine's
+/// files. Not thread-safe.
 /// </summary>
 internal sealed class StorageWriter
 {
-    // Larger files are probably not settings. The maximum for configs is 1000 KiB.
+    // Larger files are unlikely to be configuration. The config size limit is 1000 KiB.
     private const long MaxConfigBytes = 500 * 1024;
 
-    /// <summary>Gets the section <c>volumes</c> of the Compose file.</summary>
+    /// <summary>Gets the Compose file's <c>volumes</c> section.</summary>
     public JsonObject Volumes { get; } = [];
 
-    /// <summary>Gets the section <c>configs</c> of the Compose file.</summary>
+    /// <summary>Gets the Compose file's <c>configs</c> section.</summary>
     public JsonObject Configs { get; } = [];
 
-    /// <summary>Gets the mounts that probably do not work on other machines.</summary>
+    /// <summary>Gets warnings about mounts that are unlikely to work on other machines.</summary>
     public IList<string> Warnings { get; } = [];
 
-    /// <summary>Writes the mounts of a resource.</summary>
-    /// <param name="service">Its service in the Compose file. It changes.</param>
-    /// <returns>True if the containers write to a volume or a directory. Then two of them must not run at the same time.</returns>
+    /// <summary>Adds a resource's mounts to its service.</summary>
+    /// <param name="service">The Compose service to modify.</param>
+    /// <returns>True if any mount is writable, in which case two containers must not run concurrently.</returns>
     public bool Write(IResource resource, JsonObject service)
     {
         var mounts = new JsonArray();
@@ -64,7 +64,7 @@ internal sealed class StorageWriter
         }
     }
 
-    // Sockets such as the one of the Docker Engine have no length.
+    // The length check excludes sockets, such as the Docker Engine's.
     private static bool IsSettingsFile(string? path) => File.Exists(path) && new FileInfo(path).Length is > 0 and <= MaxConfigBytes;
 
     private JsonObject WriteMount(ContainerMountAnnotation mount)

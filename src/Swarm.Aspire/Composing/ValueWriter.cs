@@ -7,13 +7,13 @@ using Swarm.Core;
 namespace Swarm.Aspire.Composing;
 
 /// <summary>
-/// Writes values of an application as texts of a Compose file. In environment variables, a secret is a template: the nodes insert its value
-/// when they start a container. So the cluster stores it only as a secret. Not thread-safe.
+/// Converts Aspire values to Compose strings. Secrets in environment variables become templates that nodes expand at container start, which
+/// keeps their values out of the service spec. Not thread-safe.
 /// </summary>
-/// <param name="environment">The environment of the cluster.</param>
-/// <param name="services">The services of the cluster.</param>
-/// <param name="variables">Collects the variables of the file.</param>
-/// <param name="cancellationToken">Cancels the reading of values.</param>
+/// <param name="environment">The target environment.</param>
+/// <param name="services">The services being deployed.</param>
+/// <param name="variables">Collects the file's variables.</param>
+/// <param name="cancellationToken">Cancels value resolution.</param>
 internal sealed class ValueWriter(
     SwarmEnvironmentResource environment,
     ApplicationServices services,
@@ -21,15 +21,15 @@ internal sealed class ValueWriter(
     CancellationToken cancellationToken
 )
 {
-    // This character is in no text of an application.
+    // A delimiter that is not expected in application strings.
     private const char Mark = '\u0001';
 
-    /// <summary>Gets the problems that did not prevent the writing.</summary>
+    /// <summary>Gets the warnings raised during conversion.</summary>
     public SortedSet<string> Warnings { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Writes a text, so that neither Compose nor the nodes replace a part of it.</summary>
-    /// <param name="isTemplate">True for environment variables.</param>
-    /// <returns>The text for the file.</returns>
+    /// <summary>Escapes a string against Compose interpolation and template expansion.</summary>
+    /// <param name="isTemplate">True for environment variables, which nodes expand as templates.</param>
+    /// <returns>The escaped string.</returns>
     public static string Escape(string text, bool isTemplate = false)
     {
         string escaped = text.Replace("$", "$$", StringComparison.Ordinal);
@@ -37,25 +37,25 @@ internal sealed class ValueWriter(
     }
 
     /// <summary>Writes the value of an environment variable.</summary>
-    /// <param name="value">The value in the application.</param>
-    /// <param name="secrets">Receives the secrets that the service needs for it.</param>
-    /// <returns>The text for the file.</returns>
+    /// <param name="value">The Aspire value.</param>
+    /// <param name="secrets">Receives the names of the secrets that the value references.</param>
+    /// <returns>The Compose string.</returns>
     /// <exception cref="SwarmException">The value refers to a resource that is not deployed, or has an unknown format.</exception>
     public Task<string> WriteVariableAsync(object value, ISet<string> secrets) => WriteAsync(value, secrets, 0);
 
-    /// <summary>Writes an argument. Nodes do not insert secrets there.</summary>
-    /// <returns>The text for the file.</returns>
+    /// <summary>Writes a command-line argument. Nodes do not expand secret templates in arguments.</summary>
+    /// <returns>The Compose string.</returns>
     /// <exception cref="SwarmException">The value refers to a resource that is not deployed, or has an unknown format.</exception>
     public Task<string> WriteArgumentAsync(object value) => WriteAsync(value, null, 0);
 
-    // A connection string can be a part of a URL, and contain encoded values itself. So a value can have several encodings.
+    // Encodings can nest: a connection string that contains encoded values may itself be part of a URL.
     private async Task<string> WriteAsync(object? value, ISet<string>? secrets, int encodings) =>
         value switch
         {
             EndpointReference endpoint => await WriteAsync(endpoint.Property(EndpointProperty.Url), secrets, encodings),
             EndpointReferenceExpression endpoint => await WriteEndpointAsync(endpoint, secrets, encodings),
 
-            // A parameter can also be the connection string of a resource.
+            // A parameter can also serve as a connection string, so match it first.
             ParameterResource parameter => WriteParameter(parameter, secrets, encodings),
             ConnectionStringReference reference => await WriteAsync(reference.Resource.ConnectionStringExpression, secrets, encodings),
             IResourceWithConnectionString resource => await WriteAsync(resource.ConnectionStringExpression, secrets, encodings),
@@ -117,7 +117,7 @@ internal sealed class ValueWriter(
             return await WriteAsync(isMatch ? expression.WhenTrue : expression.WhenFalse, secrets, encodings);
         }
 
-        // Only the fixed parts of the text need the escapes. So the numbers of the values take their places at first, between marks.
+        // Only the literal parts need escaping. Format with delimited indexes as placeholders, then split the literals from the values.
         object[] numbers = [.. expression.ValueProviders.Select(static (_, i) => $"{Mark}{i}{Mark}")];
         string[] parts = string.Format(CultureInfo.InvariantCulture, expression.Format, numbers).Split(Mark);
         var text = new StringBuilder();
@@ -137,7 +137,7 @@ internal sealed class ValueWriter(
         return text.ToString();
     }
 
-    // Aspire has only one format, and ignores its case.
+    // Aspire defines only the "uri" format, which is case-insensitive.
     private static int CountEncodings(string? format)
     {
         if (format is null)

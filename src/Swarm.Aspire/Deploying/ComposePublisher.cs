@@ -8,13 +8,13 @@ using Swarm.Aspire.Composing;
 
 namespace Swarm.Aspire.Deploying;
 
-/// <summary>Writes a Compose file, and a file with the values of its variables. Secret values are not written.</summary>
+/// <summary>Writes a Compose file and an env file for its variables. Secret values are omitted.</summary>
 internal sealed class ComposePublisher(SwarmEnvironmentResource environment, PipelineStepContext context)
 {
     private const string VariablesFile = "compose.env";
     private const string PlainCharacters = "-_./:,@%+=";
 
-    // The escapes contain backslashes. So the backslash must be the first.
+    // The backslash must come first, because the other escapes introduce backslashes.
     private static readonly (string Character, string Escape)[] _escapes =
     [
         ("\\", "\\\\"),
@@ -67,8 +67,8 @@ internal sealed class ComposePublisher(SwarmEnvironmentResource environment, Pip
         return string.Join('\n', lines) + "\n";
     }
 
-    // Without quotes, spaces at the ends are removed, and Docker Compose also replaces variables and removes comments. The file has one line
-    // for each value. So a value with line breaks needs escapes, which only double quotes allow.
+    // Docker Compose trims and interpolates unquoted values, and strips comments from them. Each value must fit on one line, so line breaks
+    // need escapes, which work only in double quotes.
     private static string Quote(string value)
     {
         if (value.All(static c => char.IsAsciiLetterOrDigit(c) || PlainCharacters.Contains(c, StringComparison.Ordinal)))
@@ -92,7 +92,7 @@ internal sealed class ComposePublisher(SwarmEnvironmentResource environment, Pip
         }
         catch (DistributedApplicationException)
         {
-            // The value can still be unknown. The user adds it to the file.
+            // The value may not be known yet. Leave it for the user to fill in.
             return null;
         }
     }

@@ -8,15 +8,15 @@ using Swarm.Aspire.Composing;
 namespace Swarm.Aspire.Deploying;
 
 /// <summary>
-/// Finds the secrets whose value Aspire has generated. Aspire stores such a value for one folder on one computer. From another place, it
-/// would generate a new value, and a database would no longer accept its own password. Pure.
+/// Finds secrets whose values Aspire generated. Aspire stores these per directory and machine, so deploying from elsewhere would generate
+/// new values, such as a password that the existing database rejects. Has no side effects.
 /// </summary>
 internal static class GeneratedSecrets
 {
-    /// <summary>Finds the secrets that must not change, because the cluster has them already.</summary>
-    /// <param name="configuration">The settings of the program.</param>
-    /// <param name="existing">The secrets that the cluster has. Their names start with <paramref name="prefix"/>.</param>
-    /// <param name="prefix">The name of the stack with an underscore.</param>
+    /// <summary>Finds generated secrets that already exist in the cluster and must be preserved.</summary>
+    /// <param name="configuration">The app host's configuration.</param>
+    /// <param name="existing">The names of the cluster's secrets. Those in this stack start with <paramref name="prefix"/>.</param>
+    /// <param name="prefix">The stack name followed by an underscore.</param>
     /// <returns>The names of the secrets in the cluster.</returns>
     /// <remarks>
     /// A value is kept only if all services get it from existing secrets. Otherwise, some services would have the old value, and others the
@@ -38,7 +38,7 @@ internal static class GeneratedSecrets
             .Where(secrets => Array.TrueForAll(secrets, existing.Contains))
             .SelectMany(static secrets => secrets);
 
-    // Aspire adds the values that it has stored as a stream. Users have files, variables and arguments.
+    // Aspire loads its saved values through a stream provider. User values come from files, environment variables or arguments.
     private static bool IsSetByUser(string parameter, IConfiguration configuration) =>
         configuration is IConfigurationRoot root
         && root.Providers.Any(p =>

@@ -12,15 +12,15 @@ using Swarm.Core.Internal;
 namespace Swarm.Aspire.Deploying;
 
 /// <summary>
-/// Brings the images that the application has built to the nodes. The tag of an image depends only on its content. So an unchanged image is
-/// not sent again, and its tasks continue to run. Not thread-safe.
+/// Distributes the application's built images to the nodes. Tags are derived from image content, so an unchanged image is not resent and
+/// its tasks keep running. Not thread-safe.
 /// </summary>
-/// <param name="client">The client of the cluster.</param>
+/// <param name="client">The cluster client.</param>
 /// <param name="stack">The name of the stack.</param>
-/// <param name="report">Shows the progress to the user.</param>
+/// <param name="report">Reports progress to the user.</param>
 internal sealed class ImageDelivery(SwarmClient client, string stack, IReportingStep report)
 {
-    // A rollback needs the earlier images.
+    // Keep earlier images for rollbacks.
     private const int KeptImages = 3;
     private const int TagLength = 12;
     private const int MaxAttempts = 5;
@@ -28,8 +28,8 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
 
     private readonly List<string> _delivered = [];
 
-    /// <summary>Gets the directory for the archive of a resource.</summary>
-    /// <returns>The path of an existing directory. Only this run of the program uses it.</returns>
+    /// <summary>Gets the directory for a resource's image archive, creating it if necessary.</summary>
+    /// <returns>The path of a temporary directory private to this run.</returns>
     public static string GetDirectory(IServiceProvider services, IResource resource)
     {
         string directory = Path.Combine(services.GetRequiredService<IPipelineOutputService>().GetTempDirectory(resource), "image");
@@ -38,10 +38,10 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
 
     /// <summary>Sends an image to all nodes that do not have it.</summary>
     /// <param name="resource">The resource that needs the image.</param>
-    /// <param name="directory">The directory with its archive. The archive is deleted.</param>
+    /// <param name="directory">The directory containing the image archive, which is deleted afterward.</param>
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>The name of the image on the nodes.</returns>
-    /// <exception cref="SwarmException">The image was not built, or no node has received it.</exception>
+    /// <exception cref="SwarmException">The image was not built, or no node received it.</exception>
     public async Task<string> DeliverAsync(IResource resource, string directory, CancellationToken cancellationToken)
     {
         string archive = Directory.EnumerateFiles(directory, "*.tar*").FirstOrDefault()
@@ -57,7 +57,7 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
                 }
                 catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable && attempt < MaxAttempts)
                 {
-                    // For example, the leader has changed. The transfer continues with the nodes that do not have the image yet.
+                    // A transient failure, such as a leader change. The retry skips nodes that already have the image.
                     report.Log(
                         LogLevel.Information,
                         $"The transfer of the image of {resource.Name} was interrupted, and starts again: {e.Message}"
@@ -73,7 +73,7 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
     }
 
     /// <summary>
-    /// Removes old images of the delivered resources from the nodes. Errors are ignored, because the next deployment tries again.
+    /// Prunes old versions of the delivered images from the nodes. Errors are ignored, because the next deployment retries.
     /// </summary>
     public async Task RemoveOldAsync(CancellationToken cancellationToken)
     {
@@ -85,7 +85,7 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
             }
             catch (SwarmException e)
             {
-                // The services already run with the new images. Only space on the nodes is missing.
+                // The services are already running the new images, so this only wastes disk space.
                 report.Log(LogLevel.Information, $"The old images of {delivered} stay on the nodes until the next deployment: {e.Message}");
             }
         }
@@ -138,13 +138,13 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
             {
                 await foreach (NodeImagesResult _ in client.Images.RemoveAsync(name, false, [node.NodeId], cancellationToken))
                 {
-                    // A stopped container can still use the image.
+                    // Ignore failures: a stopped container may still be using the image.
                 }
             }
         }
     }
 
-    // Returns the number of nodes that have not received the image.
+    // Returns the number of nodes that failed to receive the image.
     private async Task<int> SendAsync(string archive, string name, List<NodeImagesResult> nodes, CancellationToken cancellationToken)
     {
         int failed = 0;

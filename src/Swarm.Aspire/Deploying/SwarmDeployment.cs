@@ -13,13 +13,13 @@ using Swarm.Core;
 
 namespace Swarm.Aspire.Deploying;
 
-/// <summary>Deploys the services of an application to a cluster, and waits until they run.</summary>
+/// <summary>Deploys an application's services to a cluster and waits until they are running.</summary>
 internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, PipelineStepContext context)
 {
     private static readonly TimeSpan _registryTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Deploys the services.</summary>
-    /// <exception cref="SwarmException">The cluster rejected a service, or a service does not run.</exception>
+    /// <exception cref="SwarmException">The cluster rejected a service, or a service failed to start.</exception>
     public async Task DeployAsync()
     {
         CancellationToken cancellationToken = context.CancellationToken;
@@ -90,7 +90,7 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
             return await images.DeliverAsync(resource, ImageDelivery.GetDirectory(context.Services, resource), cancellationToken);
         }
 
-        // An earlier step has pushed this image.
+        // An earlier step already pushed this image.
         IValueProvider image = new ContainerImageReference(resource);
         return await image.GetValueAsync(new ValueProviderContext { ExecutionContext = context.ExecutionContext }, cancellationToken);
     }
@@ -101,7 +101,7 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
         string host = nodes.Select(static n => n.Status?.Addr ?? "").FirstOrDefault(static a => a.Length > 0) ?? "localhost";
         foreach (ServiceHandle handle in deployment.Services)
         {
-            // The cluster has selected some of the ports in the meantime.
+            // Reload the service to get its dynamically assigned ports.
             Service service = await client.Services.GetAsync(handle.Id, cancellationToken: cancellationToken);
             IEnumerable<string> addresses = (service.Endpoint?.Ports ?? [])
                 .Where(static p => p.PublishedPort > 0)
@@ -120,7 +120,7 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
         }
     }
 
-    // Without these lines, a service whose tasks fail would be silent until the timeout.
+    // Logs why a service is not ready. Otherwise, failing tasks would produce no output until the timeout.
     private sealed class ReasonReporter(IReportingStep step) : IProgress<ServiceProgress>
     {
         private readonly Dictionary<string, string> _last = new(StringComparer.Ordinal);

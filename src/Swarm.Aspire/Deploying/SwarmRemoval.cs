@@ -9,11 +9,11 @@ using Swarm.Core;
 
 namespace Swarm.Aspire.Deploying;
 
-/// <summary>Removes the services of an application from a cluster. Volumes on the nodes stay.</summary>
+/// <summary>Removes an application's services from a cluster. Volumes are kept.</summary>
 internal sealed class SwarmRemoval(SwarmEnvironmentResource environment, PipelineStepContext context)
 {
-    /// <summary>Removes the services, and waits until their tasks have ended.</summary>
-    /// <exception cref="SwarmException">The user did not confirm the removal, or an object was not removed.</exception>
+    /// <summary>Removes the services and waits for their tasks to stop.</summary>
+    /// <exception cref="SwarmException">The user could not be prompted for confirmation, or an object could not be removed.</exception>
     public async Task RemoveAsync()
     {
         await ConfirmAsync();

@@ -6,18 +6,18 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>Checks backup files.</summary>
+/// <summary>Verifies backup files.</summary>
 public static class BackupFile
 {
-    /// <summary>Reads a complete backup and checks all its content. Does not need a cluster.</summary>
+    /// <summary>Reads and verifies an entire backup. Does not require a cluster.</summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="key">The key of an encrypted file.</param>
+    /// <param name="key">The decryption key, if the file is encrypted.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
     /// <returns>A summary of the backup.</returns>
     /// <exception cref="SwarmException">
-    /// NotFound: the file cannot be read. InvalidArgument: the file is not a backup, or it is damaged, incomplete or of another version.
-    /// PermissionDenied: the file is encrypted with another key, or it is not encrypted although you set a key.
-    /// FailedPrecondition: an object is too large for a restore.
+    /// NotFound: the file cannot be read. InvalidArgument: the file is not a backup, is corrupt or truncated, or has an unsupported
+    /// version. PermissionDenied: the key is missing or wrong, or was supplied for an unencrypted file. FailedPrecondition: an object is
+    /// too large to restore.
     /// </exception>
     public static async Task<BackupSummary> CheckAsync(string path, BackupKey? key = null, CancellationToken cancellationToken = default)
     {

@@ -9,10 +9,10 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>Reads the parts of a backup from a file and validates all data. Not thread-safe.</summary>
-/// <param name="stream">The file. The caller disposes it.</param>
+/// <summary>Reads and validates a backup file one part at a time. Not thread-safe.</summary>
+/// <param name="stream">The stream to read, which the caller owns.</param>
 /// <param name="name">The name of the file, for error messages.</param>
-/// <param name="key">The key of an encrypted file.</param>
+/// <param name="key">The decryption key, if the file is encrypted.</param>
 internal sealed class BackupFileReader(Stream stream, string name, BackupKey? key) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -21,23 +21,23 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     private AesGcm? _cipher;
     private ulong _frames;
 
-    /// <summary>Gets the number of bytes that were read.</summary>
+    /// <summary>Gets the number of bytes read so far.</summary>
     public long Position { get; private set; }
 
     /// <summary>Gets whether the file is encrypted. Valid after the first read.</summary>
     public bool IsEncrypted { get; private set; }
 
-    /// <summary>Gets the objects of the last part. Null if the last part contains no objects.</summary>
+    /// <summary>Gets the objects in the most recently read part, or null if it has none.</summary>
     public StoreSnapshot? Slice { get; private set; }
 
-    /// <summary>Gets the information about the origin of the backup. Valid after the first part.</summary>
+    /// <summary>Gets the backup header, which describes its origin. Valid after the first read.</summary>
     public BackupHead? Head => _check.Head;
 
     /// <summary>Reads the next part.</summary>
-    /// <returns>The part. Null after the end.</returns>
+    /// <returns>The part, or null at the end of the backup.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the file is not a backup, or it is damaged, incomplete or of another version. PermissionDenied: the key is missing
-    /// or wrong.
+    /// InvalidArgument: the file is not a backup, is corrupt or truncated, or has an unsupported version. PermissionDenied: the key is
+    /// missing or wrong.
     /// </exception>
     public async Task<BackupPart?> ReadAsync(CancellationToken cancellationToken)
     {

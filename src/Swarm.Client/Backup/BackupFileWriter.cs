@@ -8,9 +8,9 @@ using Swarm.Rpc;
 
 namespace Swarm.Client;
 
-/// <summary>Writes the parts of a backup to a file in the format that <see cref="BackupFormat"/> describes. Not thread-safe.</summary>
-/// <param name="stream">The file. The caller disposes it.</param>
-/// <param name="key">Encrypts the file. Null for a file that is not encrypted.</param>
+/// <summary>Writes a backup file one part at a time, as described in <see cref="BackupFormat"/>. Not thread-safe.</summary>
+/// <param name="stream">The stream to write to, which the caller owns.</param>
+/// <param name="key">The encryption key, or null for no encryption.</param>
 internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -19,7 +19,7 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
     private AesGcm? _cipher;
     private ulong _frames;
 
-    /// <summary>Gets whether the last part was written.</summary>
+    /// <summary>Gets whether the final part has been written.</summary>
     public bool IsComplete => _check.End is not null;
 
     /// <summary>Writes the preamble.</summary>
@@ -37,7 +37,7 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
 
     /// <summary>Writes a part.</summary>
     /// <exception cref="SwarmException">
-    /// Internal: the part does not match the previous parts. This is a defect in the manager that sent it.
+    /// Internal: the part is inconsistent with earlier parts, which indicates a bug in the manager.
     /// </exception>
     public async Task WriteAsync(BackupPart part, CancellationToken cancellationToken)
     {

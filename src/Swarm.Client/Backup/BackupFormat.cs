@@ -7,13 +7,11 @@ namespace Swarm.Client;
 
 /// <summary>The format of a backup file. All numbers are little-endian.</summary>
 /// <remarks>
-/// The file starts with a preamble: the magic bytes "SWARMBKP" (8), the version 1 (4), flags (4, bit 0: encrypted), a salt (16), the number
-/// of PBKDF2-SHA256 rounds (4), and the SHA-256 hash of all this (32).
-/// Frames follow. Each frame contains its length (4), one part of the backup, and the SHA-256 hash of the complete file up to here (32). So
-/// damaged, missing, moved or repeated frames are detected at their position. The last frame contains the end of the backup. No data may
-/// follow it.
-/// In an encrypted file, each part is encrypted with AES-256-GCM and the derived key. The nonce is the number of the frame. The hash before
-/// the frame is the associated data.
+/// The preamble holds the magic "SWARMBKP" (8 bytes), the version (4, currently 1), flags (4, bit 0: encrypted), a salt (16), the
+/// PBKDF2-SHA256 iteration count (4), and the SHA-256 hash of these fields (32). Each frame after it holds its length (4), one backup part,
+/// and the SHA-256 hash of the file so far (32), so corrupt, missing, reordered or duplicated frames are detected where they occur. The
+/// last frame marks the end of the backup, and no data may follow it. Encrypted files protect each part with AES-256-GCM under the derived
+/// key, using the frame number as the nonce and the preceding hash as associated data.
 /// </remarks>
 internal static class BackupFormat
 {
@@ -24,10 +22,10 @@ internal static class BackupFormat
     public const int PreambleBytes = 36;
     public const int LengthBytes = 4;
 
-    // The maximum size of a message between programs. Parts of a backup are smaller.
+    // Backup parts are sent as RPC messages, so they cannot exceed the message size limit.
     public const int MaxFrameBytes = SwarmDefaults.MaxMessageSize + TagBytes;
 
-    // OWASP recommends this number for SHA-256. A file with more rounds than the maximum is not a valid backup.
+    // OWASP's recommended iteration count for PBKDF2-SHA256. Files that exceed MaxRounds are rejected.
     public const int Rounds = 600_000;
     public const int MaxRounds = 10_000_000;
 
@@ -42,7 +40,7 @@ internal static class BackupFormat
 
     public static uint VersionOf(ReadOnlySpan<byte> preamble) => BinaryPrimitives.ReadUInt32LittleEndian(preamble[8..]);
 
-    /// <summary>Gets whether the file is encrypted, its salt and the number of rounds.</summary>
+    /// <summary>Reads the encryption flag, salt and iteration count.</summary>
     public static (bool IsSealed, byte[] Salt, int Rounds) ReadEncryptionHeader(ReadOnlySpan<byte> preamble) =>
         (
             (BinaryPrimitives.ReadUInt32LittleEndian(preamble[12..]) & EncryptedFlag) != 0,
@@ -50,11 +48,11 @@ internal static class BackupFormat
             BinaryPrimitives.ReadInt32LittleEndian(preamble[32..])
         );
 
-    /// <summary>Checks whether this program supports a version.</summary>
+    /// <summary>Checks whether a format version is supported.</summary>
     public static bool IsKnown(uint version) => version == Version;
 
     /// <summary>Creates a preamble.</summary>
-    /// <param name="salt">The salt. Null if the file is not encrypted.</param>
+    /// <param name="salt">The salt, or null for an unencrypted file.</param>
     /// <param name="rounds">The PBKDF2 iteration count. Ignored without a salt.</param>
     public static byte[] Preamble(byte[]? salt, int rounds)
     {

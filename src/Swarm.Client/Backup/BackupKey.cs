@@ -6,24 +6,22 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>
-/// A key that encrypts a backup. It can be any text, such as a passphrase, 32 random bytes in Base64, or the unlock key of the cluster.
-/// Without its key, an encrypted backup cannot be restored. The key is a secret. Immutable.
+/// A backup encryption key. It can be any string, such as a passphrase, 32 random bytes in Base64, or the cluster's unlock key. Keep it
+/// secret and safe: an encrypted backup cannot be restored without it. Immutable.
 /// </summary>
 public sealed class BackupKey
 {
-    /// <summary>The minimum length of a key: 12 bytes.</summary>
+    /// <summary>The minimum key length, in bytes.</summary>
     internal const int MinBytes = 12;
 
-    /// <summary>The maximum length of a key and of a key file: 4,096 bytes.</summary>
+    /// <summary>The maximum length of a key or key file: 4,096 bytes.</summary>
     public const int MaxBytes = 4096;
 
     private readonly byte[] _text;
 
-    /// <summary>Creates a key from a text.</summary>
-    /// <param name="text">The text. Line breaks at its end are ignored.</param>
-    /// <exception cref="SwarmException">
-    /// InvalidArgument: the text is too short or too long. The message never contains the text.
-    /// </exception>
+    /// <summary>Creates a key from a string.</summary>
+    /// <param name="text">The key text. Trailing line breaks are ignored.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the key is too short or too long. The message never includes the key.</exception>
     public BackupKey(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -41,7 +39,7 @@ public sealed class BackupKey
     internal int Rounds { get; init; } = BackupFormat.Rounds;
 
     /// <summary>Reads a key from a file.</summary>
-    /// <param name="path">The path of the file. The file contains only the text of the key.</param>
+    /// <param name="path">The path of a file that contains only the key.</param>
     /// <exception cref="SwarmException">
     /// NotFound: the file cannot be read. InvalidArgument: its content is too short or too long.
     /// </exception>

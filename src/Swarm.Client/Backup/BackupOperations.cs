@@ -10,14 +10,14 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Creates and restores backups of the desired state of a cluster. Thread-safe.</summary>
+/// <summary>Backs up and restores a cluster's desired state. Thread-safe.</summary>
 public class BackupOperations
 {
     private const string NoBackups =
         "this manager does not support backups, because it is a SwarmKit manager or an older version of this program";
     private readonly ApiCalls _calls;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected BackupOperations()
         : this(TestDoubles.Calls) { }
 
@@ -27,16 +27,16 @@ public class BackupOperations
     internal Func<string, Stream> CreateFile { get; init; } = Create;
 
     /// <summary>
-    /// Creates a backup of one consistent state while the cluster is running. The backup is first written to a second file with mode 0600,
-    /// flushed to disk and checked. Then the file is renamed. So a file with the requested name is always a complete backup.
+    /// Takes a consistent backup of a running cluster. The backup is written to a temporary file with mode 0600, flushed to disk, verified
+    /// and then renamed, so the destination never holds a partial backup.
     /// </summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="options">The options. Default: all default values.</param>
-    /// <param name="cancellationToken">Cancels the backup. No file remains.</param>
-    /// <returns>The summary of the backup.</returns>
+    /// <param name="options">The backup options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
+    /// <returns>A summary of the backup.</returns>
     /// <exception cref="SwarmException">
-    /// AlreadyExists: the file already exists, or it can belong to another cluster. ResourceExhausted: the file cannot be written.
-    /// Unimplemented: the manager does not support backups. Other codes: the call failed. No file remains.
+    /// AlreadyExists: the file exists, or may be another cluster's backup. ResourceExhausted: the file cannot be written. Unimplemented:
+    /// the manager does not support backups. Other codes: the call failed. No partial file is left behind.
     /// </exception>
     public virtual async Task<BackupSummary> SaveAsync(
         string path,
@@ -80,13 +80,13 @@ public class BackupOperations
     }
 
     /// <summary>
-    /// Restores a backup into the cluster of this client, which is usually a new cluster. The client checks the complete file before it
-    /// sends anything. The manager writes nothing until it has received and checked the complete backup.
+    /// Restores a backup into the connected cluster, typically a new one. The client verifies the entire file before sending it, and the
+    /// manager writes nothing until it has received and verified all of it.
     /// </summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="options">The options. Default: all default values.</param>
+    /// <param name="options">The restore options, or null for the defaults.</param>
     /// <param name="cancellationToken">
-    /// Cancels the restore. After the complete backup was sent, the manager still completes the restore.
+    /// Cancels the restore. If the entire backup has already been sent, the manager still completes it.
     /// </param>
     /// <returns>The result of the restore.</returns>
     /// <exception cref="SwarmException">
@@ -114,7 +114,7 @@ public class BackupOperations
             }
             catch (SwarmException e) when (attempts > 1 && e.Reason == RetryProtocol.RestoreRunsReason)
             {
-                // The manager has not noticed the interruption yet, or it completes the earlier attempt.
+                // The manager has not noticed the interruption yet, or is still finishing the previous attempt.
                 throw new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost, and {e.Message}", e);
             }
         }
@@ -186,7 +186,7 @@ public class BackupOperations
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
         {
-            // The file is no backup, or it is damaged.
+            // The existing file is corrupt or not a backup, so it can be overwritten.
             return;
         }
         catch (SwarmException e)
@@ -218,7 +218,7 @@ public class BackupOperations
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The previous error is more useful than this one.
+            // Do not mask the original error.
         }
     }
 
@@ -253,7 +253,7 @@ public class BackupOperations
         }
     }
 
-    // Returns false if the server has already responded. The rest of the backup is then not needed.
+    // Returns false if the server responds early, in which case the rest of the backup is not sent.
     private static async Task<bool> SendAsync(
         IClientStreamWriter<RestoreRequest> requests,
         FileStream file,

@@ -5,15 +5,15 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>The summary of a backup whose file was completely read and checked.</summary>
+/// <summary>Describes a backup that has been fully read and verified.</summary>
 /// <param name="ClusterId">The id of the cluster that was backed up.</param>
 /// <param name="ClusterName">The name of that cluster.</param>
 /// <param name="Index">The index of the last log entry that the backup includes.</param>
-/// <param name="CreatedAt">The time of the backup, from the clock of the manager.</param>
-/// <param name="Program">The program that created the backup.</param>
+/// <param name="CreatedAt">When the backup was taken, according to the manager's clock.</param>
+/// <param name="Program">The software that created the backup.</param>
 /// <param name="IsEncrypted">True if the file is encrypted.</param>
 /// <param name="Bytes">The size of the file in bytes.</param>
-/// <param name="Counts">The number of objects of each kind, in the order of a restore. Kinds without objects are not included.</param>
+/// <param name="Counts">The object count for each kind, in restore order. Kinds with no objects are omitted.</param>
 /// <param name="Nodes">The nodes at the time of the backup, for information only. A restore does not create nodes.</param>
 public sealed record BackupSummary(
     string ClusterId,
@@ -27,6 +27,9 @@ public sealed record BackupSummary(
     IReadOnlyList<Node> Nodes
 )
 {
-    /// <summary>Gets the bytes that .NET must be able to use on the leader for a restore. In a container, it can use 75 % of the limit.</summary>
+    /// <summary>
+    /// Gets the memory, in bytes, that must be available to .NET on the leader to restore this backup. In a container, .NET can use 75% of
+    /// the memory limit.
+    /// </summary>
     public long RequiredMemory => MemoryBudget.GetMemoryForRestore(Bytes);
 }

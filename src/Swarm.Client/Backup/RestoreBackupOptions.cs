@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>Options for the restore of a backup.</summary>
+/// <summary>Options for restoring a backup.</summary>
 public sealed class RestoreBackupOptions
 {
     /// <summary>
-    /// Gets or sets whether the cluster may already have services. If true, missing objects are added, and the cluster keeps its own
-    /// settings.
+    /// Gets or sets whether to allow restoring into a cluster that already has services. Missing objects are added, and the cluster keeps
+    /// its settings.
     /// </summary>
-    /// <value>Default: false, so a restore into a cluster with services is rejected.</value>
+    /// <value>The default is false, which rejects such a restore.</value>
     public bool Merge { get; set; }
 
-    /// <summary>Gets or sets the key of an encrypted file.</summary>
-    /// <value>Default: null, for a file that is not encrypted.</value>
+    /// <summary>Gets or sets the decryption key.</summary>
+    /// <value>The default is null, for an unencrypted file.</value>
     public BackupKey? Key { get; set; }
 }

@@ -1,24 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>Options for a new backup.</summary>
+/// <summary>Options for creating a backup.</summary>
 public sealed class SaveBackupOptions
 {
-    /// <summary>Gets or sets whether an existing file is replaced. This happens only after the new backup is complete.</summary>
-    /// <value>Default: false, so an existing file is an error.</value>
+    /// <summary>Gets or sets whether to replace an existing file once the new backup is complete.</summary>
+    /// <value>The default is false, which fails if the file exists.</value>
     public bool Overwrite { get; set; }
 
     /// <summary>
-    /// Gets or sets whether <see cref="Overwrite"/> also replaces the backup of another cluster, and a backup that cannot be read with
-    /// <see cref="Key"/>. Otherwise, a machine that lost its cluster and created a new one could replace the only good backup.
+    /// Gets or sets whether <see cref="Overwrite"/> may also replace another cluster's backup, or one that <see cref="Key"/> cannot
+    /// decrypt. Leaving this off stops a machine that lost and recreated its cluster from overwriting the only good backup.
     /// </summary>
-    /// <value>Default: false.</value>
+    /// <value>The default is false.</value>
     public bool OverwriteOtherCluster { get; set; }
 
     /// <summary>
-    /// Gets or sets the key that encrypts the file. In a file without encryption, everyone who can read it can read the data of all
-    /// secrets.
+    /// Gets or sets the encryption key. Without encryption, anyone who can read the file can read all the cluster's secrets.
     /// </summary>
-    /// <value>Default: null, so the file is not encrypted.</value>
+    /// <value>The default is null, for no encryption.</value>
     public BackupKey? Key { get; set; }
 }

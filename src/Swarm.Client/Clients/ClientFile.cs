@@ -9,21 +9,21 @@ using Swarm.Unix.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// Contains everything that a program needs to connect to a cluster from any machine: the addresses of the managers, the root certificate,
-/// and the client's certificate and key. The key is a secret. Immutable.
+/// Holds everything needed to connect to a cluster remotely: the manager addresses, the root certificate, and the client's certificate and
+/// private key. Treat it as a secret. Immutable.
 /// </summary>
 public sealed class ClientFile
 {
-    /// <summary>The usual extension of these files.</summary>
+    /// <summary>The conventional extension for client files.</summary>
     public const string Extension = ".swarm";
 
     internal const string HowToGetOne = "Create a new file on a manager: swarmctl client create NAME";
 
-    /// <summary>Creates the content of a file.</summary>
+    /// <summary>Creates a client file in memory.</summary>
     /// <param name="name">The name of the client.</param>
-    /// <param name="managers">The addresses of the managers, as HOST:PORT. At least one.</param>
-    /// <param name="credentials">The certificates and the key of the client.</param>
-    /// <exception cref="SwarmException">InvalidArgument: there is no address, or an address is not valid.</exception>
+    /// <param name="managers">One or more manager addresses, as HOST:PORT.</param>
+    /// <param name="credentials">The client's certificates and private key.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the address list is empty or contains an invalid address.</exception>
     internal ClientFile(string name, IEnumerable<string> managers, ClientCredentials credentials)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -40,17 +40,17 @@ public sealed class ClientFile
     /// <summary>Gets the client ID, which <see cref="ClientOperations.RevokeAsync"/> accepts.</summary>
     public string ClientId => Credentials.ClientId;
 
-    /// <summary>Gets the addresses of the managers, as HOST:PORT.</summary>
+    /// <summary>Gets the manager addresses, as HOST:PORT.</summary>
     public IReadOnlyList<string> Managers { get; }
 
-    /// <summary>Gets the certificates and the key of the client.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the client's certificates and private key.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ClientCredentials Credentials { get; }
 
-    /// <summary>Reads a file.</summary>
+    /// <summary>Loads a client file from disk.</summary>
     /// <param name="path">The path of the file.</param>
-    /// <returns>The content of the file.</returns>
+    /// <returns>The parsed client file.</returns>
     /// <exception cref="SwarmException">
     /// NotFound: the file cannot be read. InvalidArgument: it is not a valid client file. The message says why.
     /// </exception>
@@ -76,17 +76,17 @@ public sealed class ClientFile
         return Read(text, path);
     }
 
-    /// <summary>Reads the text of a file, for example from a secret store.</summary>
-    /// <param name="text">The complete text.</param>
-    /// <returns>The content.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: this is not the text of a valid client file. The message says why.</exception>
+    /// <summary>Parses a client file from a string, such as one read from a secret store.</summary>
+    /// <param name="text">The file contents.</param>
+    /// <returns>The parsed client file.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: the string is not a valid client file. The message explains why.</exception>
     public static ClientFile Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         return Read(Encoding.UTF8.GetBytes(text), "the given text");
     }
 
-    /// <summary>Writes the content to a new file. Only the current user can read the file (mode 0600).</summary>
+    /// <summary>Saves to a new file that only the current user can read (mode 0600).</summary>
     /// <param name="path">The path of the file.</param>
     /// <exception cref="SwarmException">AlreadyExists: the file exists. ResourceExhausted: the file cannot be written.</exception>
     public void Save(string path)
@@ -139,16 +139,16 @@ public sealed class ClientFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The previous error is more useful than this one.
+            // Do not mask the original error.
         }
     }
 }
 
-/// <summary>Checks the addresses of managers.</summary>
+/// <summary>Validates manager addresses.</summary>
 internal static class ManagerAddresses
 {
-    /// <summary>Checks a list of addresses.</summary>
-    /// <returns>A copy of the list, without repeated addresses.</returns>
+    /// <summary>Validates a list of addresses.</summary>
+    /// <returns>A copy of the list with duplicates removed.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the list is empty, or an address is not HOST:PORT.</exception>
     public static IReadOnlyList<string> Check(IEnumerable<string> addresses)
     {

@@ -8,10 +8,10 @@ using Swarm.Rpc;
 
 namespace Swarm.Client;
 
-/// <summary>The format of a client file: one JSON object. The README of the package lists its properties.</summary>
+/// <summary>Reads and writes client files. Each is a single JSON object whose properties are listed in the package README.</summary>
 internal static class ClientFileFormat
 {
-    /// <summary>The maximum size of a file in bytes. A file usually has about 2 KiB.</summary>
+    /// <summary>The maximum file size in bytes. A typical file is about 2 KiB.</summary>
     public const int MaxBytes = 256 * 1024;
 
     private const int Version = 1;
@@ -79,7 +79,7 @@ internal static class ClientFileFormat
         }
         catch (JsonException e)
         {
-            // The message of the exception can contain a part of the text, which is secret.
+            // Omit the exception message, which could leak secret file contents.
             throw Invalid($"it is not valid JSON (line {e.LineNumber + 1})");
         }
     }

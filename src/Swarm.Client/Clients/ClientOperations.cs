@@ -9,30 +9,28 @@ using Swarm.Rpc;
 namespace Swarm.Client;
 
 /// <summary>
-/// Creates and revokes clients. A client is a program that may call the control API from any machine, but is not a node. These calls work
-/// only on a manager, and not with the certificate of a client. Thread-safe.
+/// Creates and revokes clients, which are applications that call the control API remotely without being nodes. These methods must be called
+/// on a manager, not with a client certificate. Thread-safe.
 /// </summary>
 public class ClientOperations
 {
     private readonly ApiCalls _calls;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected ClientOperations()
         : this(TestDoubles.Calls) { }
 
     internal ClientOperations(ApiCalls calls) => _calls = calls;
 
-    /// <summary>Creates a client. Its private key is created in this process and never sent.</summary>
-    /// <param name="name">
-    /// The name: at most 64 letters, digits, '-', '_' and '.'. The first and the last character are a letter or a digit.
-    /// </param>
-    /// <param name="isReadOnly">Whether the client may only read. Default: false. Then the client can administer the cluster.</param>
-    /// <param name="validity">How long the client is valid, at least 1 minute. Default: 90 days.</param>
-    /// <param name="cancellationToken">Cancels the call. The client can still be created.</param>
-    /// <returns>Everything that the client needs. Call <see cref="ClientFile.Save"/> to write it to a file.</returns>
+    /// <summary>Creates a client. Its private key is generated locally and never transmitted.</summary>
+    /// <param name="name">The name: up to 64 letters, digits, '-', '_' or '.', starting and ending with a letter or digit.</param>
+    /// <param name="isReadOnly">True for read-only access, or false (the default) for administrative access.</param>
+    /// <param name="validity">How long the client is valid. The default is 90 days and the minimum is 1 minute.</param>
+    /// <param name="cancellationToken">Cancels the call. The client may still be created.</param>
+    /// <returns>The client's credentials and connection details. Call <see cref="ClientFile.Save"/> to write them to disk.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the name or the validity is not valid. AlreadyExists: there is a client with this name. Unimplemented: the manager
-    /// does not support clients. Other codes: the call failed.
+    /// InvalidArgument: the name or validity period is invalid. AlreadyExists: the name is taken. Unimplemented: the manager does not
+    /// support clients. Other codes: the call failed.
     /// </exception>
     public virtual Task<ClientFile> CreateAsync(
         string name,
@@ -41,28 +39,28 @@ public class ClientOperations
         CancellationToken cancellationToken = default
     ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = isReadOnly }, validity, cancellationToken);
 
-    /// <summary>Creates a client that may call only the methods that features open to it, such as enqueueing jobs.</summary>
+    /// <summary>Creates a client limited to operations that features explicitly allow, such as enqueueing jobs.</summary>
     /// <param name="name">The name of the client.</param>
-    /// <param name="validity">How long the client is valid, at least 1 minute. Default: 90 days.</param>
-    /// <param name="cancellationToken">Cancels the call. The client can still be created.</param>
-    /// <returns>Everything that the client needs.</returns>
-    /// <exception cref="SwarmException">The errors of <see cref="CreateAsync"/>.</exception>
+    /// <param name="validity">How long the client is valid. The default is 90 days and the minimum is 1 minute.</param>
+    /// <param name="cancellationToken">Cancels the call. The client may still be created.</param>
+    /// <returns>The client's credentials and connection details.</returns>
+    /// <exception cref="SwarmException">See <see cref="CreateAsync"/>.</exception>
     public virtual Task<ClientFile> CreateRestrictedAsync(
         string name,
         TimeSpan? validity = null,
         CancellationToken cancellationToken = default
     ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, Restricted = true }, validity, cancellationToken);
 
-    /// <summary>Lists the clients that are not revoked. Expired clients are included until another client is created.</summary>
+    /// <summary>Lists all unrevoked clients. Expired clients are included until another client is created.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The clients, ordered by name.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<ClientInfo>> ListAsync(CancellationToken cancellationToken = default) =>
         (await CallAsync(_calls.Clients.ListAsync(new ListClientsRequest(), cancellationToken: cancellationToken))).Clients;
 
-    /// <summary>Revokes a client. All managers then reject its calls. Its open streams end before their next message.</summary>
-    /// <param name="client">The name or the id of the client.</param>
-    /// <param name="cancellationToken">Cancels the call. The client can still be revoked.</param>
+    /// <summary>Revokes a client. All managers reject its calls from then on, and close its open streams before the next message.</summary>
+    /// <param name="client">The client name or ID.</param>
+    /// <param name="cancellationToken">Cancels the call. The client may still be revoked.</param>
     /// <returns>The revoked client.</returns>
     /// <exception cref="SwarmException">NotFound: there is no such client. Other codes: the call failed.</exception>
     public virtual async Task<ClientInfo> RevokeAsync(string client, CancellationToken cancellationToken = default)

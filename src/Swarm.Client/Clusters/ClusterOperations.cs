@@ -11,28 +11,25 @@ using Filters = Swarm.Api.ListClustersRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes the cluster object with its settings and join tokens. Thread-safe.</summary>
+/// <summary>Reads and updates cluster settings and join tokens. Thread-safe.</summary>
 public class ClusterOperations : ObjectOperations<Cluster, Filters>
 {
     private static readonly TimeSpan _recoveryInterval = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan _recoveryTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected ClusterOperations()
         : this(TestDoubles.Calls) { }
 
     internal ClusterOperations(ApiCalls calls)
         : base(calls, ObjectKind.Cluster) { }
 
-    /// <summary>
-    /// Changes the spec of the cluster. If another client changes the cluster at the same time, the method reads it again and retries, up
-    /// to 20 times in total.
-    /// </summary>
-    /// <param name="id">The id of the cluster.</param>
-    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
-    /// <param name="rotation">The keys and tokens to rotate. Default: none.</param>
+    /// <summary>Updates the cluster spec. On a version conflict, rereads the cluster and retries, for up to 20 attempts.</summary>
+    /// <param name="id">The cluster ID.</param>
+    /// <param name="change">A callback that modifies the spec in place. It may be called more than once.</param>
+    /// <param name="rotation">The keys and tokens to rotate, if any.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The cluster as stored, without its keys.</returns>
+    /// <returns>The updated cluster, with its keys redacted.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
     public virtual Task<Cluster> UpdateAsync(
         string id,
@@ -59,13 +56,13 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
         );
 
     /// <summary>
-    /// Waits until the cluster has changed its root certificate. A change starts with an update of <c>CaConfig</c> in the spec. Returns
-    /// immediately if the cluster does not change its root certificate.
+    /// Waits for a root CA rotation to finish, returning immediately if none is in progress. To start one, update <c>CaConfig</c> in the
+    /// spec.
     /// </summary>
-    /// <param name="id">The id of the cluster.</param>
-    /// <param name="progress">Receives the progress as nodes renew their certificates. Default: none.</param>
-    /// <param name="cancellationToken">Stops the wait. The change continues.</param>
-    /// <returns>The cluster with the new root certificate and the new join tokens.</returns>
+    /// <param name="id">The cluster ID.</param>
+    /// <param name="progress">An optional receiver for progress updates as nodes renew their certificates.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the rotation.</param>
+    /// <returns>The cluster with its new root certificate and join tokens.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
     public virtual async Task<Cluster> WaitForRootAsync(
         string id,
@@ -96,12 +93,12 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
     }
 
     /// <summary>
-    /// Recovers a cluster whose managers have lost their quorum. The manager that this client calls becomes the only manager, with the
-    /// complete state of its log. Its process continues. Use this only if the missing managers cannot return: if they still run behind a
-    /// partition, there are two clusters afterwards (split brain). Changes that only they had are lost.
+    /// Recovers a cluster that has lost quorum. The connected manager becomes the only manager, keeping all the state in its log, without a
+    /// process restart. Use this only if the missing managers are gone for good: if they are still running behind a network partition, the
+    /// result is two clusters (split brain). Changes known only to them are lost.
     /// </summary>
-    /// <param name="cancellationToken">Stops the wait. The recovery continues.</param>
-    /// <returns>The host names of the former managers, when the cluster has a leader again.</returns>
+    /// <param name="cancellationToken">Cancels the wait, but not the recovery.</param>
+    /// <returns>The host names of the former managers, once the cluster has a leader again.</returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the cluster has a leader, or may be electing one. Nothing was changed. Other codes: a call failed, or there is no
     /// leader after two minutes.
@@ -125,17 +122,18 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
             }
             catch (SwarmException) when (Calls.Time.GetElapsedTime(started) < _recoveryTimeout)
             {
-                // The manager is starting its parts again.
+                // The manager is still restarting.
             }
         }
     }
 
     /// <summary>
-    /// Decides that this cluster works if its peers have a second one, now or later. Without this, the older cluster works. If this cluster
-    /// has stopped, it continues about 30 s later, when the other one has stopped or no longer responds. The last such decision counts.
+    /// Marks this cluster as the one to keep active if its peers ever split into two clusters. By default the older cluster wins;
+    /// otherwise, the most recently preferred one does. If this cluster is suspended, it resumes after about 30 seconds, once the other has
+    /// stopped or is unreachable.
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The cluster as stored, without its keys.</returns>
+    /// <returns>The updated cluster, with its keys redacted.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<Cluster> PreferAsync(CancellationToken cancellationToken = default)
     {
@@ -148,9 +146,9 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
         );
     }
 
-    /// <summary>Gets the key that unlocks locked managers when they start.</summary>
+    /// <summary>Gets the key needed to unlock managers at startup.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The key, as <c>SWMKEY-1-…</c>. It is a secret. Null if managers are not locked.</returns>
+    /// <returns>The secret key, in the form <c>SWMKEY-1-…</c>, or null if manager locking is disabled.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
     public virtual async Task<string?> GetUnlockKeyAsync(CancellationToken cancellationToken = default)
     {
@@ -160,14 +158,11 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
         return answer.UnlockKey.IsEmpty ? null : UnlockKey.FromBytes(answer.UnlockKey.Span).Text;
     }
 
-    /// <summary>
-    /// Watches the cluster object. Continues after a lost connection and after a change of the leader, without a missing or repeated
-    /// change.
-    /// </summary>
-    /// <param name="options">The options. Default: all default values, which first report the existing cluster object.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">No manager was reachable for too long, or the call failed.</exception>
+    /// <summary>Watches the cluster object. Resumes after a disconnect or leader change without missing or duplicating changes.</summary>
+    /// <param name="options">The watch options. By default, the current cluster object is reported first.</param>
+    /// <param name="cancellationToken">Stops the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The managers were unreachable for too long, or the call failed.</exception>
     public virtual IAsyncEnumerable<ObjectChange<Cluster>> WatchAsync(
         ObjectWatchOptions? options = null,
         CancellationToken cancellationToken = default

@@ -8,31 +8,29 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// The progress of a change of the root certificate. The change ends when all nodes that are available have a certificate of the new root.
-/// Immutable.
+/// The progress of a root CA rotation, which completes once every available node has a certificate issued by the new root. Immutable.
 /// </summary>
 public sealed record RootRotationProgress
 {
-    /// <summary>Gets the nodes that have a certificate of the new root.</summary>
+    /// <summary>Gets the nodes that have a certificate issued by the new root.</summary>
     public required IReadOnlyList<Node> Renewed { get; init; }
 
-    /// <summary>Gets the nodes that still need such a certificate. The change waits for them.</summary>
+    /// <summary>Gets the available nodes that have yet to renew. The rotation waits for them.</summary>
     public required IReadOnlyList<Node> Waiting { get; init; }
 
     /// <summary>
-    /// Gets the nodes that still need such a certificate but are not available. The change waits for them only for a short time. They can
-    /// return later.
+    /// Gets the unavailable nodes that have yet to renew. The rotation waits for them only briefly, but they can reconnect later.
     /// </summary>
     public required IReadOnlyList<Node> Offline { get; init; }
 
-    /// <summary>Gets the number of all nodes.</summary>
+    /// <summary>Gets the total number of nodes.</summary>
     public int Total => Renewed.Count + Waiting.Count + Offline.Count;
 
     /// <summary>Calculates the progress from the cluster state.</summary>
-    /// <param name="cluster">The cluster. It does not need to contain keys.</param>
-    /// <param name="nodes">All nodes of the cluster.</param>
-    /// <returns>The progress. Null if the cluster does not change its root certificate now.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the new root certificate is damaged.</exception>
+    /// <param name="cluster">The cluster. Its keys may be redacted.</param>
+    /// <param name="nodes">All nodes in the cluster.</param>
+    /// <returns>The progress, or null if no rotation is in progress.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: the new root certificate is corrupt.</exception>
     public static RootRotationProgress? Of(Cluster cluster, IEnumerable<Node> nodes)
     {
         ArgumentNullException.ThrowIfNull(cluster);

@@ -8,13 +8,15 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// Retries one operation that an election or the stop of a manager has interrupted. If no manager or no leader was reachable from the start,
-/// the operation fails without a retry. Not thread-safe.
+/// Retries an operation interrupted by an election or a manager shutdown. Fails fast if no manager or leader was reachable to begin with.
+/// Not thread-safe.
 /// </summary>
-/// <param name="wasConnected">True if a manager has responded a moment ago. Then a missing connection is an interruption, too.</param>
+/// <param name="wasConnected">
+/// True if a manager responded recently, in which case a failure to connect also counts as an interruption.
+/// </param>
 internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
 {
-    /// <summary>The maximum time to wait. It is longer than an election of SwarmKit's managers.</summary>
+    /// <summary>The maximum total wait, which is long enough to outlast a SwarmKit election.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(100);
@@ -24,13 +26,13 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
     private TimeSpan _waited;
     private int _failures;
 
-    /// <summary>Checks whether a manager has rejected a call, because it has no leader.</summary>
+    /// <summary>Checks whether a manager rejected a call for lack of a leader.</summary>
     public static bool HasNoLeader(SwarmException error) => error.Reason is RetryProtocol.NoLeaderReason or RetryProtocol.NoQuorumReason;
 
-    /// <summary>Checks whether a call has lost its manager or its leader, so that it may have been executed.</summary>
+    /// <summary>Checks whether the manager or leader was lost mid-call, in which case the call may have executed.</summary>
     public static bool IsInterruption(SwarmException error) => IsUnavailable(error) && error.Reason is null && !WasNotSent(error);
 
-    /// <summary>Runs an idempotent operation until it is not interrupted.</summary>
+    /// <summary>Runs an idempotent operation, retrying after interruptions.</summary>
     public async Task<T> RunAsync<T>(Func<Task<T>> attempt, CancellationToken cancellationToken)
     {
         while (true)
@@ -46,8 +48,8 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         }
     }
 
-    /// <summary>Reads a stream, and opens it again after each interruption.</summary>
-    /// <param name="open">Opens the stream. It must leave out the items that it has returned before.</param>
+    /// <summary>Reads a stream, reopening it after each interruption.</summary>
+    /// <param name="open">Opens the stream, skipping any items already returned.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     public async IAsyncEnumerable<T> ReadAsync<T>(
         Func<IAsyncEnumerable<T>> open,
@@ -74,7 +76,7 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         }
     }
 
-    /// <summary>Counts a failed attempt, and decides whether another one follows.</summary>
+    /// <summary>Records a failed attempt and decides whether to retry.</summary>
     public bool ShouldRetry(SwarmException error, DateTime? deadline = null)
     {
         bool isStillLost = WasNotSent(error) ? wasConnected || _failures > 0 : HasNoLeader(error) && _failures > 0;
@@ -90,7 +92,7 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         }
         else if (duration >= MaxWait)
         {
-            // A stream without messages has worked since the last interruption.
+            // A stream that stayed open this long was healthy, even if idle, so reset the retry budget.
             _waited = TimeSpan.Zero;
         }
 
@@ -107,7 +109,9 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         _attemptStart = time.GetTimestamp();
     }
 
-    /// <summary>Checks whether an error comes from a missing manager, leader or connection. A reset stream can have any code.</summary>
+    /// <summary>
+    /// Checks whether an error was caused by losing the manager, leader or connection. A stream reset can surface with any status code.
+    /// </summary>
     public static bool IsUnavailable(SwarmException error) =>
         error.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
         || (error.InnerException is RpcException cause && RpcErrors.IsTransportError(cause));
@@ -116,7 +120,7 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
     public static bool WasNotSent(SwarmException error) =>
         RpcErrors.WasNotSent(new RpcException(new Status(StatusCode.Unavailable, "", error)));
 
-    // Null if the stream must be opened again.
+    // Returns null if the stream must be reopened.
     private async ValueTask<bool?> TryMoveNextAsync<T>(IAsyncEnumerator<T> items)
     {
         try

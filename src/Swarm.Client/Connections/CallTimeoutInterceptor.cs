@@ -4,9 +4,7 @@ using Grpc.Core.Interceptors;
 
 namespace Swarm.Client;
 
-/// <summary>
-/// Sets a deadline for each call with one response, so that a manager that does not respond cannot block its clients. Thread-safe.
-/// </summary>
+/// <summary>Sets a deadline on each unary call, so that an unresponsive manager cannot hang its clients. Thread-safe.</summary>
 internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -29,7 +27,7 @@ internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) 
         );
     }
 
-    // The transport reports only two words for this error.
+    // Replaces the transport's terse deadline error with an actionable message.
     private async Task<T> ExplainAsync<T>(Task<T> response)
     {
         try

@@ -7,17 +7,16 @@ using Swarm.Rpc;
 namespace Swarm.Client.Internal;
 
 /// <summary>
-/// A connection to any manager of a cluster. It uses the same manager as long as that manager responds. Otherwise it uses the next manager
-/// of the list. Thread-safe.
+/// A cluster connection that stays with one manager while it responds, and otherwise fails over to the next. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A call is repeated on the next manager if the previous manager did not execute it, or if it only reads. A stream from a manager moves to
-/// the next manager until its first message arrives. A stream to a manager does not move.
+/// A call is retried on the next manager if it is read-only or was not executed. Server streams fail over until their first message
+/// arrives. Client streams do not fail over.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterConnection : IRpcConnection
 {
-    // A search can wait for each manager that does not respond. So most reads of an earlier state do without it.
+    // Searching for a leader can stall on every unresponsive manager, so most stale reads skip the search.
     private const int ReadsForEachSearch = 10;
 
     // An address can leave the list while its manager is healthy, for example when a host name gives way to an IP address. Closing its
@@ -32,11 +31,11 @@ public sealed class ClusterConnection : IRpcConnection
     private int _earlierReads;
     private bool _disposed;
 
-    /// <summary>Creates a connection. The first call opens the network connection.</summary>
+    /// <summary>Creates a connection that is opened lazily on the first call.</summary>
     /// <param name="connector">Connects to one manager.</param>
     /// <param name="managers">
-    /// Returns the addresses of the managers, as HOST:PORT. It is called for each call, on any thread. If it throws, the call fails with
-    /// this exception. Connections to managers that are no longer in the list are closed once there are more than 16.
+    /// Returns the manager addresses, as HOST:PORT. Invoked for every call, on any thread; exceptions propagate to that call. Connections
+    /// to managers no longer in the list are closed once there are more than 16.
     /// </param>
     public ClusterConnection(IRpcConnector connector, Func<IReadOnlyList<string>> managers)
     {
@@ -69,7 +68,7 @@ public sealed class ClusterConnection : IRpcConnection
         }
     }
 
-    /// <summary>Gets the managers in the order in which a new call must try them. At least one.</summary>
+    /// <summary>Gets the managers in the order that a new call should try them. Never empty.</summary>
     internal IReadOnlyList<string> GetOrder()
     {
         IReadOnlyList<string> all = _managers();
@@ -102,8 +101,8 @@ public sealed class ClusterConnection : IRpcConnection
         }
     }
 
-    /// <summary>Lets later calls start with the next manager.</summary>
-    /// <param name="order">The managers, as <see cref="GetOrder"/> returned them.</param>
+    /// <summary>Makes subsequent calls start with the next manager.</summary>
+    /// <param name="order">The list returned by <see cref="GetOrder"/>.</param>
     /// <param name="failed">The manager that did not respond.</param>
     internal void MoveOn(IReadOnlyList<string> order, string failed)
     {
@@ -116,7 +115,7 @@ public sealed class ClusterConnection : IRpcConnection
         }
     }
 
-    /// <summary>Lets later calls start with a manager.</summary>
+    /// <summary>Makes subsequent calls start with the given manager.</summary>
     /// <param name="manager">A manager that has a leader.</param>
     internal void Use(string manager)
     {
@@ -126,10 +125,10 @@ public sealed class ClusterConnection : IRpcConnection
         }
     }
 
-    /// <summary>Checks whether a read must try the other managers after a manager without a leader. True for the first read.</summary>
+    /// <summary>Decides whether to try the other managers after a stale read. True the first time, and periodically after that.</summary>
     internal bool ShouldSearchLeader() => Interlocked.Increment(ref _earlierReads) % ReadsForEachSearch == 1;
 
-    // Call this with the lock.
+    // The caller must hold _gate.
     private void CloseUnknown(IReadOnlyList<string> all)
     {
         if (_connections.Count <= all.Count + MaxFormerConnections)

@@ -5,8 +5,8 @@ using Swarm.Rpc;
 
 namespace Swarm.Client;
 
-/// <summary>Lets reads accept an earlier state while the managers have no leader. Thread-safe.</summary>
-/// <param name="onEarlierState">Called for each response with an earlier state, before the caller receives it.</param>
+/// <summary>Allows stale reads while the cluster has no leader. Thread-safe.</summary>
+/// <param name="onEarlierState">Invoked for each stale response before it is returned to the caller.</param>
 internal sealed class EarlierStateInterceptor(Action<DateTimeOffset>? onEarlierState) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

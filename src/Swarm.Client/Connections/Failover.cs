@@ -7,34 +7,34 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Decides whether a failed call can be repeated on another manager, and describes calls that failed on all managers.</summary>
+/// <summary>Decides whether a failed call can be retried on another manager, and builds the error when all managers fail.</summary>
 internal static class Failover
 {
-    /// <summary>Checks whether a call only reads, so that it can run twice.</summary>
+    /// <summary>Checks whether a call is read-only and therefore safe to retry.</summary>
     public static bool IsRead(IMethod method) =>
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
 
-    /// <summary>Checks whether the next manager can execute a call that failed on this manager.</summary>
-    /// <param name="error">The error of this manager.</param>
-    /// <param name="isRead">True if the call only reads.</param>
+    /// <summary>Checks whether a failed call can be retried on the next manager.</summary>
+    /// <param name="error">The error from the current manager.</param>
+    /// <param name="isRead">True if the call is read-only.</param>
     public static bool CanRepeat(RpcException error, bool isRead) =>
         RpcErrors.WasNotSent(error)
         || GetCode(error) switch
         {
             SwarmErrorCode.NotLeader => true,
 
-            // The manager rejected the certificate in the handshake. Another manager can have the correct time or the correct root certificate.
+            // The certificate was rejected during the handshake. Another manager may have the correct clock or root certificate.
             SwarmErrorCode.Unauthenticated => RpcErrors.IsTransportError(error),
             SwarmErrorCode.Unavailable => isRead || CallRetry.HasNoLeader(RpcErrors.ToSwarmException(error)),
             _ => false,
         };
 
-    /// <summary>Checks whether later calls must start with another manager.</summary>
+    /// <summary>Checks whether subsequent calls should start with another manager.</summary>
     public static bool IsManagerLost(RpcException error) =>
         CanRepeat(error, isRead: true) || error.StatusCode == StatusCode.DeadlineExceeded;
 
-    /// <summary>Creates the error of a call that no manager accepted.</summary>
-    /// <param name="errors">The errors of the managers, in order. At least one.</param>
+    /// <summary>Creates the exception for a call that no manager accepted.</summary>
+    /// <param name="errors">The error from each manager, in order. Must not be empty.</param>
     public static RpcException Join(IReadOnlyList<RpcException> errors)
     {
         if (errors.Count == 1)
@@ -42,7 +42,7 @@ internal static class Failover
             return errors[0];
         }
 
-        // A problem with a certificate explains more than a manager that cannot be reached.
+        // A certificate error is more informative than an unreachable manager.
         RpcException shown = errors.FirstOrDefault(static e => GetCode(e) == SwarmErrorCode.Unauthenticated) ?? errors[^1];
         SwarmException cause = RpcErrors.ToSwarmException(shown);
         var all = new SwarmException(
@@ -59,7 +59,7 @@ internal static class Failover
     private static SwarmErrorCode GetCode(RpcException error) => RpcErrors.ToSwarmException(error).Code;
 }
 
-/// <summary>Sends calls to a manager of the cluster, and repeats them on the next manager where this is safe. Thread-safe.</summary>
+/// <summary>Sends calls to a manager, failing over to the next one when it is safe to do so. Thread-safe.</summary>
 internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
@@ -97,7 +97,7 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
         return new AsyncServerStreamingCall<TResponse>(stream, stream.Headers, stream.GetStatus, stream.GetTrailers, stream.Dispose);
     }
 
-    // The requests cannot be read again, so these calls use only the current manager.
+    // Request streams cannot be replayed, so these calls use only the current manager.
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         string? host,

@@ -5,9 +5,9 @@ using Swarm.Rpc;
 
 namespace Swarm.Client;
 
-/// <summary>One call with one response, on as many managers as necessary. Thread-safe.</summary>
+/// <summary>A unary call that fails over between managers. Thread-safe.</summary>
 /// <param name="cluster">The connections to the managers.</param>
-/// <param name="isRead">True if the call only reads.</param>
+/// <param name="isRead">True if the call is read-only.</param>
 /// <param name="start">Starts the call on one manager.</param>
 internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool isRead, Func<CallInvoker, AsyncUnaryCall<TResponse>> start)
     : IDisposable
@@ -24,7 +24,7 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
 
     public Metadata GetTrailers() => Ended().GetTrailers();
 
-    /// <summary>Runs the call. Call this method once.</summary>
+    /// <summary>Runs the call. Must be called only once.</summary>
     public async Task<TResponse> RunAsync()
     {
         try
@@ -56,7 +56,7 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
         AsyncUnaryCall<TResponse>? earlier = null;
         foreach (string manager in managers)
         {
-            // The owner can close the connection during a call.
+            // The connection may be disposed mid-call.
             if (errors.Count > 0 && cluster.IsDisposed)
             {
                 break;
@@ -77,7 +77,7 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
                     return await EndAsync(call);
                 }
 
-                // The network can separate this manager from a majority that the client can reach.
+                // Keep the stale response as a fallback. This manager may be partitioned from a majority that the client can still reach.
                 earlier ??= call;
             }
             catch (RpcException e) when (Failover.IsManagerLost(e))

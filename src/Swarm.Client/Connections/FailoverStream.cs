@@ -6,8 +6,8 @@ using Swarm.Client.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// A stream of responses. It moves to the next manager until the first message arrives. After that, messages could be lost or repeated, so
-/// an error ends the stream. One reader at a time.
+/// A response stream that fails over between managers until the first message arrives. Later errors go to the caller, because failing over
+/// could lose or duplicate messages. Supports one reader at a time.
 /// </summary>
 internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>, IDisposable
 {
@@ -59,7 +59,7 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
         }
     }
 
-    // The result contains the error, because the caller may never read the stream.
+    // Returns the error instead of throwing it, because the caller may never read the stream.
     private async Task<(bool HasMessage, ExceptionDispatchInfo? Error)> OpenAsync()
     {
         try

@@ -8,25 +8,27 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Retries interrupted calls with one response. Writes get an idempotency key, so the cluster applies them once. Thread-safe.</summary>
-/// <param name="waitsForRestart">True to wait for a manager that has stopped between two calls of one operation.</param>
+/// <summary>
+/// Retries interrupted unary calls. Writes carry an idempotency key so that the cluster applies them only once. Thread-safe.
+/// </summary>
+/// <param name="waitsForRestart">True to wait for a manager that went down between two calls of the same operation.</param>
 internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) : Interceptor
 {
     /// <summary>
-    /// The reason of an unknown outcome if a retry found another version of the object. A leader that stores no receipts can have executed
-    /// the first attempt.
+    /// The <c>OutcomeUnknown</c> reason used when a retry hits a version conflict. A leader that does not record idempotency keys may have
+    /// applied the first attempt.
     /// </summary>
     public const string ChangedReason = "changed-before-retry";
 
-    // A client can use the invoker of another client. It does not retry errors that have a reason.
+    // Prevents nested retries when one client wraps another's invoker: errors that carry a reason are not retried.
     private const string EndedReason = "retries-ended";
 
     private const string RetryableHeader = "swarm-retryable";
 
-    // Calls with a longer pause between them belong to different operations.
+    // Calls further apart than this are treated as separate operations.
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
-    // The writes of these services store receipts, or are idempotent.
+    // Writes to these services are idempotent or deduplicated by idempotency key.
     private static readonly string[] Services =
     [
         "docker.swarmkit.v1.Control",
@@ -42,7 +44,8 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         "swarm.ext.v1.Sandboxes",
     ];
 
-    // The cluster keeps one receipt per session. Reusing sessions keeps a busy client from evicting the receipts that retries need.
+    // The cluster keeps one deduplication receipt per session. Reusing sessions keeps a busy client from evicting the receipts that retries
+    // need.
     private readonly ConcurrentStack<Session> _idleSessions = new();
     private long _lastResponse;
 
@@ -79,7 +82,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     private static CallOptions WithHeader(CallOptions options, string name, string value) =>
         options.WithHeaders([.. options.Headers ?? Metadata.Empty, new Metadata.Entry(name, value)]);
 
-    // Null if the error of the last attempt is also true for the complete call.
+    // Returns null if the last attempt's error accurately describes the whole call.
     private static SwarmException? Explain(SwarmException error, bool mayBeApplied)
     {
         bool isChanged = Internal.ApiCalls.IsOutOfSequence(error);
@@ -156,7 +159,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         public string NextKey() => RetryProtocol.FormatKey(_id, ++_lastNumber);
     }
 
-    // The argument of start says whether an earlier attempt may have been applied.
+    // The argument to start indicates whether an earlier attempt may have been applied.
     private sealed class Attempts<T>(Func<bool, AsyncUnaryCall<T>> start) : IDisposable
     {
         private readonly Lock _gate = new();
@@ -183,7 +186,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             }
             catch (Exception e) when (e is ObjectDisposedException or SwarmException)
             {
-                // The call or its connection was closed, or the node of this client has stopped.
+                // The call or connection was disposed, or this client's node has stopped.
                 return false;
             }
         }
@@ -197,7 +200,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             }
             catch (Exception)
             {
-                // The response contains the error. The caller may never read the headers.
+                // The error surfaces through the response task. The caller may never read the headers.
                 return Metadata.Empty;
             }
         }

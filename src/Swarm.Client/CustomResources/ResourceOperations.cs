@@ -18,7 +18,7 @@ public class ResourceOperations
     private readonly ApiCalls _calls;
     private readonly StoredResources _stored;
 
-    /// <summary>Creates a fake for unit tests. Override each member that the test uses.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected ResourceOperations()
         : this(TestDoubles.Calls) { }
 
@@ -34,7 +34,7 @@ public class ResourceOperations
     /// <param name="spec">The desired state, up to 64 KiB as JSON.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <exception cref="SwarmException">AlreadyExists: the name is in use. InvalidArgument: the name or the size is invalid.</exception>
-    /// <exception cref="ArgumentException">The spec would lose data in JSON.</exception>
+    /// <exception cref="ArgumentException">The spec would lose data when serialized to JSON.</exception>
     public virtual Task<CustomResource<TSpec, TStatus>> CreateAsync<TSpec, TStatus>(
         ResourceKind<TSpec, TStatus> kind,
         string name,
@@ -52,7 +52,7 @@ public class ResourceOperations
     /// <exception cref="SwarmException">
     /// OutOfSequence: the generation has changed. NotFound: the resource was removed, even if its name has been reused.
     /// </exception>
-    /// <exception cref="ArgumentException">The spec would lose data in JSON, or the snapshot has no ID.</exception>
+    /// <exception cref="ArgumentException">The spec would lose data when serialized to JSON, or the snapshot has no ID.</exception>
     public virtual Task<CustomResource<TSpec, TStatus>> UpdateAsync<TSpec, TStatus>(
         ResourceKind<TSpec, TStatus> kind,
         CustomResource<TSpec, TStatus> resource,
@@ -134,7 +134,7 @@ public class ResourceOperations
 
     /// <summary>Watches the resources of a kind, including their status. Resumes after lost connections and leader changes.</summary>
     /// <param name="kind">Defines the resources' types.</param>
-    /// <param name="name">The only name to watch, which need not exist yet. Default: all names.</param>
+    /// <param name="name">The name of the resource to watch, which need not exist yet, or null to watch all.</param>
     /// <param name="options">By default, the watch first reports all existing resources.</param>
     /// <param name="cancellationToken">Stops the watch.</param>
     public virtual IAsyncEnumerable<ObjectChange<CustomResource<TSpec, TStatus>>> WatchAsync<TSpec, TStatus>(

@@ -8,7 +8,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Moves all tasks away from nodes, for example before their maintenance. Thread-safe.</summary>
+/// <summary>Moves all tasks off nodes, for example before maintenance. Thread-safe.</summary>
 public class DrainOperations
 {
     private readonly NodeOperations _nodes;
@@ -16,7 +16,7 @@ public class DrainOperations
     private readonly TaskOperations _tasks;
     private readonly ApiCalls _calls;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected DrainOperations()
         : this(
             new NodeOperations(TestDoubles.Calls),
@@ -33,8 +33,8 @@ public class DrainOperations
         _calls = calls;
     }
 
-    /// <summary>Gets what a drain of nodes would move and stop. Changes nothing.</summary>
-    /// <param name="ids">The ids of the nodes.</param>
+    /// <summary>Previews which tasks a drain would move or stop, without changing anything.</summary>
+    /// <param name="ids">The node IDs.</param>
     /// <param name="deadline">See <see cref="StartAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="SwarmException">The deadline is out of range, or a call failed.</exception>
@@ -51,14 +51,16 @@ public class DrainOperations
         return DrainPlan.Of(ids, deadline, nodes, services, tasks, _calls.Time.GetUtcNow());
     }
 
-    /// <summary>Starts to drain a node. Its tasks leave it as <see cref="DrainOrder"/> describes, and it gets no new ones.</summary>
-    /// <param name="id">The id of the node.</param>
+    /// <summary>
+    /// Starts draining a node. It receives no new tasks, and existing ones leave as described in <see cref="DrainOrder"/>.
+    /// </summary>
+    /// <param name="id">The node ID.</param>
     /// <param name="deadline">
-    /// The time from now after which the remaining tasks stop, also without a replacement. Range: 0 to 30 days. Default: one hour, or the
-    /// deadline of the drain in progress.
+    /// How long to wait before stopping the remaining tasks, even without replacements, from 0 to 30 days. Defaults to one hour, or to the
+    /// deadline of a drain already in progress.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The node as stored. <see cref="WaitAsync"/> waits for its tasks.</returns>
+    /// <returns>The updated node. Use <see cref="WaitAsync"/> to wait for the drain to finish.</returns>
     /// <exception cref="SwarmException">The deadline is out of range, or the call failed.</exception>
     public virtual Task<Node> StartAsync(string id, TimeSpan? deadline = null, CancellationToken cancellationToken = default) =>
         _nodes.UpdateAsync(
@@ -71,12 +73,12 @@ public class DrainOperations
             cancellationToken
         );
 
-    /// <summary>Starts to drain several nodes in one transaction, so that no task moves from one of them to another.</summary>
-    /// <param name="ids">The ids of the nodes.</param>
+    /// <summary>Starts draining several nodes in one transaction, so that no task moves from one of them to another.</summary>
+    /// <param name="ids">The node IDs.</param>
     /// <param name="deadline">See <see cref="StartAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the drains have started.</returns>
-    /// <remarks>With a SwarmKit manager as the leader, the nodes are drained one after the other.</remarks>
+    /// <returns>A task that completes when the drains have started.</returns>
+    /// <remarks>If the leader is a SwarmKit manager, the drains are started one at a time.</remarks>
     /// <exception cref="SwarmException">A node does not exist, the deadline is out of range, or the call failed.</exception>
     public virtual async Task StartAllAsync(
         IEnumerable<string> ids,
@@ -98,12 +100,12 @@ public class DrainOperations
         }
     }
 
-    /// <summary>Waits until no task runs on a drained node, or until the node is DOWN.</summary>
-    /// <param name="id">The id of the node.</param>
-    /// <param name="progress">Receives a sentence for each step of a task, and one at the end.</param>
+    /// <summary>Waits until a draining node has no running tasks or is DOWN.</summary>
+    /// <param name="id">The node ID.</param>
+    /// <param name="progress">Receives a message as each task progresses, and a final one on completion.</param>
     /// <param name="cancellationToken">Cancels the wait. The drain continues.</param>
-    /// <returns>Completes at the end of the drain.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: the node is not drained. Other codes: a call failed.</exception>
+    /// <returns>A task that completes when the drain has finished.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: the node is not set to drain. Other codes: a call failed.</exception>
     public virtual Task WaitAsync(string id, IProgress<string>? progress = null, CancellationToken cancellationToken = default) =>
         new DrainWaiter(_nodes, _tasks, _calls, progress).WaitAsync(id, cancellationToken);
 }

@@ -3,21 +3,23 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Client;
 
-/// <summary>What a drain will do to the tasks of some nodes, in words. Immutable.</summary>
-/// <remarks>The new nodes are a forecast. It knows neither cluster volumes nor the placement plugins of an application.</remarks>
-/// <param name="Effects">What moves and what stops without a risk. Complete sentences, ordered by service.</param>
-/// <param name="Warnings">What is interrupted, what waits for its data, and what fits on no other node. Complete sentences.</param>
+/// <summary>A human-readable preview of how a drain will affect tasks. Immutable.</summary>
+/// <remarks>Destination nodes are a prediction that does not account for cluster volumes or custom placement plugins.</remarks>
+/// <param name="Effects">Sentences describing the tasks that will move or stop safely, ordered by service.</param>
+/// <param name="Warnings">
+/// Sentences describing the tasks that will be interrupted, must wait for their data, or do not fit on any other node.
+/// </param>
 public sealed record DrainPlan(IReadOnlyList<string> Effects, IReadOnlyList<string> Warnings)
 {
-    /// <summary>Gets the ids of the nodes in the order in which to drain them. Nodes without a task that moves are last.</summary>
+    /// <summary>Gets the node IDs in drain order. Nodes with no tasks to move come last.</summary>
     public IReadOnlyList<string> NodeIds { get; init; } = [];
 
-    /// <summary>Creates a plan from the state of the cluster. Pure.</summary>
+    /// <summary>Creates a plan from the cluster state, without side effects.</summary>
     /// <param name="nodeIds">The ids of the nodes to drain.</param>
     /// <param name="deadline">See <see cref="DrainOperations.StartAsync"/>.</param>
-    /// <param name="nodes">All nodes of the cluster.</param>
-    /// <param name="services">All services of the cluster.</param>
-    /// <param name="tasks">All tasks of the cluster.</param>
+    /// <param name="nodes">All nodes in the cluster.</param>
+    /// <param name="services">All services in the cluster.</param>
+    /// <param name="tasks">All tasks in the cluster.</param>
     public static DrainPlan Of(
         IReadOnlyCollection<string> nodeIds,
         TimeSpan? deadline,

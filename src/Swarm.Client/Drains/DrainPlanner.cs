@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Creates one <see cref="DrainPlan"/>. Pure, not thread-safe.</summary>
+/// <summary>Builds a single <see cref="DrainPlan"/> without side effects. Not thread-safe.</summary>
 internal sealed class DrainPlanner
 {
     private readonly List<string> _effects = [];

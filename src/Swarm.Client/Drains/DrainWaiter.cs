@@ -9,7 +9,7 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Waits once until no task runs on a drained node. See <see cref="DrainOperations.WaitAsync"/>. Not thread-safe.</summary>
+/// <summary>Implements a single call to <see cref="DrainOperations.WaitAsync"/>. Not thread-safe.</summary>
 internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations tasks, ApiCalls calls, IProgress<string>? progress)
 {
     private readonly Dictionary<string, (string Name, HashSet<string> States)> _reported = new(StringComparer.Ordinal);
@@ -34,7 +34,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
                 return;
             }
 
-            // Both times are from the clock of the leader.
+            // Both timestamps come from the leader's clock.
             if (!node.IsDraining() && node.Meta?.UpdatedAt?.ToDateTimeOffset() >= deadline)
             {
                 progress?.Report($"The drain of {name} has reached its deadline. The remaining tasks stop now.");
@@ -74,7 +74,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
     private static IEnumerable<string> GetMovingServices(string id, IEnumerable<ClusterTask> known) =>
         known.Where(t => t.NodeId == id && MayRun(t) && t.MustRun() && t.Slot > 0).Select(static t => t.ServiceId).Distinct();
 
-    // Any other task only connects a user's container to a network.
+    // Excludes network attachment tasks, which only connect a user's container to a network.
     private static bool MayRun(ClusterTask task) =>
         (task.ServiceId.Length > 0 || TaskSettings.IsStandalone(task))
         && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
@@ -93,7 +93,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             string state = Describe(task, slots[(task.ServiceId, task.Slot)]);
             _reported.TryAdd(task.Id, (NameText.Of(task), []));
 
-            // The error of each attempt can have the id of another task or container.
+            // Strip IDs before deduplicating, because each attempt's error may name a different task or container.
             if (_reported[task.Id].States.Add(Ids().Replace(state, "")))
             {
                 progress?.Report($"{NameText.Of(task)} {state}.");
@@ -118,7 +118,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             return "runs until the other tasks have moved";
         }
 
-        // The next attempt has no error yet, so the last error stays on the screen.
+        // A new attempt has no error yet, so keep showing the most recent one.
         string? problem = slot.Where(t => TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
             .OrderBy(TaskReasons.CreatedAt)
             .Select(TaskReasons.Of)

@@ -8,13 +8,13 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Client;
 
-/// <summary>Finds the events in the changes of objects. Changes without a meaning for people have no events. Pure.</summary>
+/// <summary>Translates object changes into events, ignoring changes that are of no interest to users. Has no side effects.</summary>
 internal static class EventDescriber
 {
     /// <summary>Describes a change.</summary>
-    /// <param name="nodes">The names of the nodes by id.</param>
-    /// <param name="services">The services by id, for the names of their tasks.</param>
-    /// <returns>The events. Empty if the object already existed, or if nothing important changed.</returns>
+    /// <param name="nodes">Node names by ID.</param>
+    /// <param name="services">Services by ID, used to name their tasks.</param>
+    /// <returns>The events, or an empty sequence for an initial snapshot entry or an insignificant change.</returns>
     public static IEnumerable<ClusterEvent> Describe(
         ObjectChange<IStoreObject> change,
         IReadOnlyDictionary<string, string> nodes,

@@ -6,7 +6,7 @@ using Swarm.Client.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Reads the events of the cluster. Thread-safe.</summary>
+/// <summary>Streams cluster events. Thread-safe.</summary>
 public class EventOperations
 {
     private static readonly ObjectKind[] _kinds =
@@ -24,7 +24,7 @@ public class EventOperations
     private readonly ApiCalls _calls;
     private readonly SwarmClient _client;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected EventOperations()
         : this(TestDoubles.Calls, new SwarmClient(TestDoubles.Invoker)) { }
 
@@ -35,18 +35,15 @@ public class EventOperations
     }
 
     /// <summary>
-    /// Reports what happens to services, tasks, nodes and other objects, in the order of the changes. Continues after a lost connection and
-    /// after a change of the leader.
+    /// Streams events for services, tasks, nodes and other objects, in order. Resumes after a disconnect or leader change.
     /// </summary>
     /// <param name="options">
-    /// The options. Default: all default values. Objects that already exist are never reported, but <c>ExistingReported</c> shows when the
-    /// watch is open.
+    /// The watch options, or null for the defaults. Existing objects are never reported, but <c>ExistingReported</c> still signals when the
+    /// watch is established.
     /// </param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The events. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">
-    /// No manager was reachable for too long, or the client does not have the permission.
-    /// </exception>
+    /// <param name="cancellationToken">Stops the watch.</param>
+    /// <returns>A stream of events that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The managers were unreachable for too long, or the client lacks permission.</exception>
     public virtual async IAsyncEnumerable<ClusterEvent> WatchAsync(
         ObjectWatchOptions? options = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default
@@ -54,7 +51,7 @@ public class EventOperations
     {
         options ??= new ObjectWatchOptions();
 
-        // The names of tasks need the existing nodes and services.
+        // Existing nodes and services are needed to name tasks.
         var watch = new ObjectWatchOptions
         {
             IncludeExisting = true,

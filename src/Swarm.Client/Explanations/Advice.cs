@@ -7,16 +7,16 @@ using Swarm.Scheduler;
 
 namespace Swarm.Client;
 
-/// <summary>Contains advice for the usual problems of tasks.</summary>
+/// <summary>Suggests fixes for common task problems.</summary>
 internal static class Advice
 {
     /// <summary>Gets advice for a task that no node can run.</summary>
-    /// <param name="obstacles">The reasons of the nodes. The most frequent reason decides.</param>
-    /// <param name="missed">The constraints that the most suitable node does not meet.</param>
-    /// <returns>The advice. Empty if there is none.</returns>
+    /// <param name="obstacles">Why each node was rejected. The most common reason determines the advice.</param>
+    /// <param name="missed">The constraints that the closest matching node fails.</param>
+    /// <returns>The advice, or an empty string if there is none.</returns>
     public static string For(IReadOnlyCollection<NodeObstacle> obstacles, string[] missed)
     {
-        // This node meets all constraints, as far as they are known.
+        // A node that has not reported its description takes priority, because it may yet meet all constraints.
         PlacementReason? reason = obstacles.Any(static o => o.Reason == PlacementReason.NodeNotDescribed)
             ? PlacementReason.NodeNotDescribed
             : obstacles.GroupBy(static o => o.Reason).MaxBy(static g => g.Count())?.Key;
@@ -33,7 +33,7 @@ internal static class Advice
                 : "Set up a node as described, or remove the setting from the service";
         }
 
-        // The data of the service is often on this node. On another node, it would start without it.
+        // Prefer bringing an unavailable node back: it often holds the service's data, which other nodes would lack.
         return obstacles.FirstOrDefault(static o => o.IsOnlyAway) is { } away
             ? $"Bring {away.Node} back: it meets the constraints, and can have data that the other nodes do not have"
             : string.Join(". ", missed.Where(static c => NodeCapabilities.DescribeUnmet(c) is null).Select(ForConstraint).Distinct())
@@ -55,7 +55,7 @@ internal static class Advice
             _ => "",
         };
 
-    // The form of the keys is the same as in the scheduler, which ignores their case.
+    // Keys are case-insensitive, as in the scheduler.
     private static string ForConstraint(string text)
     {
         if (!PlacementConstraint.TryParse(text, out PlacementConstraint? constraint, out _))
@@ -80,8 +80,10 @@ internal static class Advice
         };
     }
 
-    /// <summary>Gets advice for a slot whose tasks fail.</summary>
-    /// <returns>The advice. Empty if the task never started: it has no output, and its error says what is wrong.</returns>
+    /// <summary>Gets advice for a slot whose tasks are failing.</summary>
+    /// <returns>
+    /// The advice, or an empty string if the task never started, in which case it has no logs and its error explains the failure.
+    /// </returns>
     public static string ForFailure(ClusterTask task) =>
         task.Status.GetReason() switch
         {
@@ -93,7 +95,7 @@ internal static class Advice
             _ => HasStarted(task) ? $"Read the output of the task with \"swarmctl task logs {task.Id}\"" : "",
         };
 
-    // These runtimes report a container or process. Other runtimes can report none.
+    // These runtimes report a container or process once started. Others may never report one.
     private static bool HasStarted(ClusterTask task) =>
         task.ObservedState() != TaskState.Rejected
         && task.Status.GetReason() != StatusReason.ContainerNotStarted

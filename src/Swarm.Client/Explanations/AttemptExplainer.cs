@@ -7,13 +7,13 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Describes how the earlier tasks of a slot ended. Pure.</summary>
+/// <summary>Describes what happened to a slot's previous tasks. Has no side effects.</summary>
 internal static class AttemptExplainer
 {
-    /// <summary>Describes the earlier tasks of a slot.</summary>
-    /// <param name="slot">The tasks of the slot, oldest first.</param>
-    /// <param name="current">The current task. It is left out.</param>
-    /// <returns>The attempts, newest first. Equal attempts one after the other are one entry.</returns>
+    /// <summary>Describes a slot's previous tasks.</summary>
+    /// <param name="slot">The slot's tasks, oldest first.</param>
+    /// <param name="current">The current task, which is excluded.</param>
+    /// <returns>The attempts, newest first, with consecutive identical attempts merged.</returns>
     public static IReadOnlyList<SlotAttempt> Explain(List<ClusterTask> slot, ClusterTask current, NodeExplainer nodes)
     {
         var attempts = new List<SlotAttempt>();
@@ -36,7 +36,7 @@ internal static class AttemptExplainer
             {
                 bool hasFailed = slot[i].ObservedState() is TaskState.Failed or TaskState.Rejected or TaskState.Orphaned;
 
-                // A task that has not reported its end still has the time of its start.
+                // A task that has not reported stopping still carries its start time, so use its replacement's creation time.
                 bool isReplaced = !slot[i].ObservedState().IsTerminal() && !slot[i].MustRun() && next is not null;
                 DateTimeOffset? at = (isReplaced ? next!.Meta?.CreatedAt : slot[i].Status?.Timestamp).ToTime();
                 attempts.Add(new SlotAttempt(slot[i].Id, text, at, 1) { HasFailed = hasFailed });
@@ -46,8 +46,8 @@ internal static class AttemptExplainer
         return attempts;
     }
 
-    /// <summary>Describes the end of a task in one or two words.</summary>
-    /// <returns>For example "failed".</returns>
+    /// <summary>Briefly describes a task's outcome.</summary>
+    /// <returns>A phrase such as "failed".</returns>
     public static string EndOf(ClusterTask task) =>
         task.ObservedState() switch
         {
@@ -58,8 +58,8 @@ internal static class AttemptExplainer
             _ => "was stopped",
         };
 
-    /// <summary>Gets the reason why a task ended.</summary>
-    /// <returns>The error, or the exit code of its container. Empty if there was no error.</returns>
+    /// <summary>Gets the reason a task stopped.</summary>
+    /// <returns>The error or container exit code, or an empty string if there was no error.</returns>
     public static string ReasonOf(ClusterTask task)
     {
         string error = TaskReasons.Of(task);
@@ -107,7 +107,7 @@ internal static class AttemptExplainer
         return isUpdate ? $"was replaced by an update{where}" : EndOf(task) + where + reason;
     }
 
-    // A change of labels or replicas also creates a new version of the spec, but replaces no task.
+    // Changing labels or the replica count also bumps the spec version, without replacing any tasks.
     private static bool Differ(ClusterTask task, ClusterTask next) =>
         !SpecForm.HasSameWork(task.Spec, next.Spec)
         || !Equals(task.Spec?.Placement ?? new Placement(), next.Spec?.Placement ?? new Placement())

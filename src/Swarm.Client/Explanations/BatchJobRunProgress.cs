@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Computes the progress of the current run of a batch job, and describes its last runs. Pure.</summary>
+/// <summary>Computes the progress of a batch job's current run and describes its recent runs. Has no side effects.</summary>
 internal static class BatchJobRunProgress
 {
     private const int MaxDescribed = 20;
@@ -41,7 +41,7 @@ internal static class BatchJobRunProgress
         ulong desired = batchJob.Spec.ReplicatedJob?.TotalCompletions ?? slots;
         bool isComplete = completed >= desired && (desired > 0 || batchJob.Spec.ReplicatedJob is not null);
 
-        // Other tasks of the run can start after a task that is not restarted.
+        // Even if one task is not restarted, the run's remaining tasks may still start.
         (ServicePhase phase, string reason) = GetPhase(batchJob, open, isComplete, isActive || slots < desired);
         return new ServiceProgress(batchJob.Id, batchJob.Spec.Annotations?.Name ?? "", desired, running, completed, phase, reason)
         {
@@ -49,7 +49,7 @@ internal static class BatchJobRunProgress
         };
     }
 
-    /// <summary>Describes the runs of which the cluster still has tasks, newest first.</summary>
+    /// <summary>Describes the runs whose tasks are still retained, newest first.</summary>
     public static string[] DescribeRuns(Service batchJob, IEnumerable<ClusterTask> tasks) =>
         [
             .. tasks
@@ -123,7 +123,7 @@ internal static class BatchJobRunProgress
         return final.Length > 0 ? (ServicePhase.Stopped, final) : (ServicePhase.Converging, ServiceFailures.OfSlots(batchJob, open));
     }
 
-    // The tasks of a replicated batch job move between nodes.
+    // Only global jobs are keyed by node. A replicated job's slot can move between nodes.
     private static (ulong Slot, string Node) SlotOf(Service batchJob, ClusterTask task) =>
         (task.Slot, batchJob.Spec.GlobalJob is not null ? task.NodeId : "");
 }

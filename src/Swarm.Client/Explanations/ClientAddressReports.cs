@@ -7,15 +7,15 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client.Internal;
 
-/// <summary>Explains whether the tasks of a service see the addresses of the clients of a published port. Pure.</summary>
+/// <summary>Explains whether a published port preserves client source addresses. Has no side effects.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClientAddressReports
 {
-    /// <summary>Gets why some or all connections to a published port have a translated address.</summary>
-    /// <param name="port">One of its published ports.</param>
+    /// <summary>Explains why source NAT applies to some or all connections to a published port.</summary>
+    /// <param name="port">One of the service's published ports.</param>
     /// <param name="nodes">All nodes.</param>
-    /// <param name="tasks">The tasks of the service. Other tasks are ignored.</param>
-    /// <returns>A part of a sentence that can follow "because". Empty if the tasks see the addresses of the clients.</returns>
+    /// <param name="tasks">The service's tasks. Any others are ignored.</param>
+    /// <returns>A clause that can follow "because", or an empty string if client addresses are preserved.</returns>
     public static string WhyTranslated(Service service, PortConfig port, IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks)
     {
         if (port.PublishMode == PortConfig.Types.PublishMode.Host)
@@ -29,7 +29,8 @@ public static class ClientAddressReports
             return "keep-address=false is set";
         }
 
-        // With local=true, no connection leaves its node. This works with each kernel and each version. Docker Engines ignore the option.
+        // With local=true, connections never leave their node, so any kernel or version preserves addresses. Docker Engines ignore this
+        // option.
         if (
             !options.IsLocal
             && tasks

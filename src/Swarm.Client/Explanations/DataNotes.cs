@@ -8,10 +8,10 @@ using Swarm.Scheduler;
 
 namespace Swarm.Client;
 
-/// <summary>Explains where the local volumes of a service are, and what separates its tasks from them. Pure functions.</summary>
+/// <summary>Explains where a service's local volumes are and what could separate its tasks from their data. Has no side effects.</summary>
 internal static class DataNotes
 {
-    /// <summary>Says for each volume where it is, and whether its tasks stay there.</summary>
+    /// <summary>Describes each volume's location and whether its tasks are pinned there.</summary>
     public static string[] Describe(ServiceSpec spec, IEnumerable<DataLocation> locations, IReadOnlyList<Node> nodes) =>
         [
             .. from location in locations
@@ -25,7 +25,7 @@ internal static class DataNotes
             select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}{DescribeCopies(spec, volume, nodes)}",
         ];
 
-    /// <summary>Warns about the running tasks that write to volumes without a name. There is one text for each service.</summary>
+    /// <summary>Warns about running tasks that write to anonymous volumes, with one message per service.</summary>
     public static IEnumerable<string> FindUnnamed(IEnumerable<ClusterTask> tasks) =>
         from task in tasks
         where task.ObservedState() is TaskState.Starting or TaskState.Running
@@ -34,11 +34,11 @@ internal static class DataNotes
         select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to a volume without a name. No later task gets these files, "
             + $"but their node keeps them, except in a crash loop. Data needs a named volume at this path, and a cache the label {LocalVolumes.StayLabel}=false";
 
-    /// <summary>Gets whether a change of a spec stops tasks.</summary>
+    /// <summary>Determines whether a spec change stops any tasks.</summary>
     public static bool StopsTasks(ServiceSpec stored, ServiceSpec spec) =>
         !Equals(stored.Task, spec.Task) || spec.Replicated?.Replicas < stored.Replicated?.Replicas;
 
-    /// <summary>Gets advice for a task that waits for the node with its data.</summary>
+    /// <summary>Gets advice for a task that is waiting for the node that holds its data.</summary>
     public static string Advise(ClusterTask task)
     {
         if (LocalVolumes.GetSources(task.Spec).Count == 0)
@@ -55,7 +55,7 @@ internal static class DataNotes
             + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Without it, the task starts with an empty volume";
     }
 
-    /// <summary>Finds what a new spec does to the data of a service.</summary>
+    /// <summary>Finds the risks that a new spec poses to a service's data.</summary>
     public static IEnumerable<string> FindRisks(
         ServiceSpec spec,
         ServiceSpec? stored,
@@ -126,7 +126,7 @@ internal static class DataNotes
         }
     }
 
-    /// <summary>Finds the other services that write to some volumes of a service.</summary>
+    /// <summary>Warns about other services that write to the same volumes.</summary>
     public static IEnumerable<string> FindOtherWriters(ServiceSpec spec, string[] sources, IEnumerable<Service> services) =>
         from other in services
         where other.Spec.Annotations.Name != spec.Annotations.Name && other.Spec.Replicated?.Replicas != 0
@@ -135,7 +135,9 @@ internal static class DataNotes
         select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. "
             + "Two databases would damage it: remove the old one first";
 
-    /// <summary>Finds the volumes that a new service leaves behind: its own ones of an earlier time, and those of the services that it replaces.</summary>
+    /// <summary>
+    /// Warns about volumes that a new service abandons: those of an earlier service with the same name, and those of services it replaces.
+    /// </summary>
     public static IEnumerable<string> FindLeftBehind(
         ServiceSpec spec,
         IReadOnlyCollection<string> removed,
@@ -153,7 +155,7 @@ internal static class DataNotes
                 + "The data stays there, and is not copied";
     }
 
-    /// <summary>Finds the volumes that a service begins to read, although no service writes them and no node has them.</summary>
+    /// <summary>Warns about new read-only mounts of volumes that no node has and no service writes.</summary>
     public static IEnumerable<string> FindMissingRead(
         ServiceSpec spec,
         string[] sources,
@@ -166,7 +168,7 @@ internal static class DataNotes
         select $"{spec.Annotations.Name} reads the volume {source}, which no node has and no service writes yet. So it gets an empty one. "
             + "A volume of a stack starts with the name of the stack: see \"swarmctl volume ls\"";
 
-    /// <summary>Says why the tasks of a service run where they do, if they read the volume of another one.</summary>
+    /// <summary>Explains the placement of tasks that read another service's volume.</summary>
     public static IEnumerable<string> DescribeRead(ServiceSpec spec, IEnumerable<DataLocation> locations) =>
         from location in locations
         where LocalVolumes.GetReadSources(spec.Task).Contains(location.Source)
@@ -197,7 +199,7 @@ internal static class DataNotes
         return others.Length == 0 ? "" : $". Another volume with this name is on {NameText.List(others)}, and is not used";
     }
 
-    // At zero, all locations can be needed again.
+    // A service scaled to zero may need any of its locations again.
     private static bool IsNeeded(DataLocation location, ServiceSpec spec) =>
         spec.Replicated is not { Replicas: > 0 and var replicas }
         || location.Slot <= replicas

@@ -4,6 +4,6 @@ namespace Swarm.Client;
 /// <summary>Explains why a file cannot be read.</summary>
 internal static class FileProblem
 {
-    /// <summary>Gets the reason. For a directory, the message of the exception only says that the access is denied.</summary>
+    /// <summary>Gets the reason. Directories are special-cased because the exception would say only that access is denied.</summary>
     public static string Explain(string path, Exception e) => Directory.Exists(path) ? "it is a directory, not a file" : e.Message;
 }

@@ -5,12 +5,12 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>Writes names for people. Pure.</summary>
+/// <summary>Formats names for display.</summary>
 internal static class NameText
 {
     private const int MaxListed = 5;
 
-    /// <summary>Gets the name of a node that people use.</summary>
+    /// <summary>Gets a node's display name.</summary>
     public static string Of(Node node)
     {
         if (node.Spec?.Annotations is { Name.Length: > 0 } own)
@@ -21,14 +21,14 @@ internal static class NameText
         return node.Description?.Hostname is { Length: > 0 } host ? host : node.Id;
     }
 
-    /// <summary>Gets the name of the slot of a task: SERVICE.SLOT. For a global service, it is only the name of the service.</summary>
+    /// <summary>Gets a task's display name: SERVICE.SLOT, or just SERVICE for a global service.</summary>
     public static string Of(ClusterTask task)
     {
         string service = task.ServiceAnnotations?.Name ?? task.ServiceId;
         return task.Slot != 0 || task.HasFirstSlot() ? string.Create(CultureInfo.InvariantCulture, $"{service}.{task.Slot}") : service;
     }
 
-    /// <summary>Joins names for a sentence. Shows only the first ones.</summary>
+    /// <summary>Joins names with commas, truncating long lists.</summary>
     public static string List(IReadOnlyCollection<string> names) =>
         names.Count <= MaxListed
             ? string.Join(", ", names)

@@ -10,8 +10,8 @@ using Swarm.Scheduler.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// Finds out why nodes cannot run a task, with the same filters as the scheduler. Filters that need more than nodes and tasks are left out:
-/// the status of the task has their reasons. Pure, not thread-safe.
+/// Explains why nodes cannot run a task, using the scheduler's filters. Filters that need more than node and task state are skipped; their
+/// reasons appear in the task status. Has no side effects. Not thread-safe.
 /// </summary>
 internal sealed class NodeExplainer
 {
@@ -53,19 +53,19 @@ internal sealed class NodeExplainer
         _placer = new TaskPlacer(set);
     }
 
-    /// <summary>Gets the nodes, ordered by name. Nodes whose machine has joined again are left out: they never return.</summary>
+    /// <summary>Gets the nodes, ordered by name. Excludes obsolete entries for machines that have rejoined as new nodes.</summary>
     public IReadOnlyList<Node> Nodes { get; }
 
     /// <summary>Gets the name of a node.</summary>
-    /// <returns>The name. The id if the node does not exist.</returns>
+    /// <returns>The name, or the ID if the node does not exist.</returns>
     public string NameOf(string id) => Find(id) is { } node ? NameText.Of(node) : id;
 
     /// <summary>Finds a node.</summary>
-    /// <returns>The node. Null if it does not exist.</returns>
+    /// <returns>The node, or null if it does not exist.</returns>
     public Node? Find(string id) => Array.Find(_nodes, n => n.Id == id);
 
     /// <summary>Gets the nodes that cannot run a task.</summary>
-    /// <param name="task">The task. If it has a node, only this node is checked.</param>
+    /// <param name="task">The task. If it is already assigned to a node, only that node is checked.</param>
     /// <returns>The nodes with their reasons, ordered by name.</returns>
     public IReadOnlyList<NodeObstacle> Explain(ClusterTask task) =>
         [
@@ -74,8 +74,8 @@ internal sealed class NodeExplainer
                 .OfType<NodeObstacle>(),
         ];
 
-    /// <summary>Finds the constraints that prevent a task from running on the most suitable node.</summary>
-    /// <returns>The constraints that this node does not meet. Empty if no node has this reason.</returns>
+    /// <summary>Finds the constraints that keep a task off the closest matching node.</summary>
+    /// <returns>The unmet constraints, or an empty array if no node was rejected because of constraints.</returns>
     public string[] FindMissedConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) =>
         obstacles
             .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
@@ -111,7 +111,7 @@ internal sealed class NodeExplainer
         bool meetsConstraints = GetMissedConstraints(task, node).Length == 0 && !ReservedNodes.Excludes(node, task.Spec);
         if (!meetsConstraints && cause.Reason is PlacementReason.InsufficientResources or PlacementReason.MissingPlugin)
         {
-            // The scheduler checks the constraints later. The user must solve both problems.
+            // The scheduler stops before checking constraints, but the user needs to fix both problems.
             text += "; " + DescribeConstraints(task, node);
         }
 
@@ -208,7 +208,7 @@ internal sealed class NodeExplainer
         return $"port {string.Join(" and ", taken)} is already in use";
     }
 
-    // Empty if another plugin is missing.
+    // Returns an empty string if the missing plugin is neither a runtime nor the overlay driver.
     private static string DescribePlugins(ClusterTask task, Node node)
     {
         string runtime = RuntimeNames.Get(task.Spec);
@@ -221,7 +221,7 @@ internal sealed class NodeExplainer
         return string.Join("; ", missing.Where(static m => m.Length > 0));
     }
 
-    // Empty if the networks of the node are not the problem.
+    // Returns an empty string if the node's networking is not the problem.
     private static string DescribeNetworks(ClusterTask task, Node node) =>
         task.Networks.Any(static a => a.Network?.GetDriver() == NetworkObjects.Overlay)
         && !node.HasNetworkDriver(NetworkObjects.Overlay)
@@ -237,12 +237,12 @@ internal sealed class NodeExplainer
     }
 }
 
-/// <summary>Formats amounts of resources for people.</summary>
+/// <summary>Formats resource quantities for display.</summary>
 internal static class Amounts
 {
     private static readonly string[] _units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 
-    /// <summary>Formats an amount of CPU. The unit is a billionth of a CPU. Example: "1.5".</summary>
+    /// <summary>Formats billionths of a CPU as a CPU count, such as "1.5".</summary>
     public static string FormatCpus(long nanoCpus) => (nanoCpus / 1_000_000_000m).ToString("0.##", CultureInfo.InvariantCulture);
 
     /// <summary>Formats a number of bytes. Example: "3.5 GiB".</summary>

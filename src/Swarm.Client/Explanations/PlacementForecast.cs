@@ -7,13 +7,13 @@ using Swarm.Scheduler;
 namespace Swarm.Client.Internal;
 
 /// <summary>
-/// Predicts on which nodes new tasks will run, with the rules of the scheduler. The scheduler can decide differently if the cluster changes
-/// in the meantime, or if the managers have plugins of their own. Not thread-safe.
+/// Predicts where new tasks will be placed, using the scheduler's rules. Actual placement may differ if the cluster changes or the managers
+/// use custom plugins. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PlacementForecast
 {
-    /// <summary>The maximum number of tasks in a forecast. For more tasks, the user needs no list of nodes.</summary>
+    /// <summary>The maximum number of tasks in a forecast. Beyond this, a list of nodes is no longer useful.</summary>
     public const int MaxTasks = 2_000;
 
     private readonly TaskPlacer _placer;
@@ -22,14 +22,14 @@ public sealed class PlacementForecast
     private readonly DateTimeOffset _now;
     private int _created;
 
-    /// <summary>Creates a forecast from all nodes and tasks of a cluster.</summary>
+    /// <summary>Creates a forecast from all the nodes and tasks in a cluster.</summary>
     public PlacementForecast(IReadOnlyCollection<Node> nodes, IReadOnlyCollection<ClusterTask> tasks, DateTimeOffset now)
     {
         _now = now;
         _tasks = tasks;
         _names = nodes.ToDictionary(static n => n.Id, NameText.Of, StringComparer.Ordinal);
 
-        // Cluster volumes are not part of the state here. Without them, their filter would reject all nodes.
+        // Cluster volume state is not available here, so that filter would reject every node.
         var set = new NodeSet(
             new PlacementOptions { Plugins = [.. PlacementPlugins.Default.Where(static p => p.Name != "cluster-volumes")] }
         );
@@ -46,7 +46,7 @@ public sealed class PlacementForecast
         _placer = new TaskPlacer(set);
     }
 
-    /// <summary>Stops all tasks of a node, and prevents new tasks there.</summary>
+    /// <summary>Simulates draining a node.</summary>
     internal void Drain(Node node, IEnumerable<ClusterTask> tasks)
     {
         _placer.Nodes.AddOrUpdateNode(node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Drain)));
@@ -56,8 +56,8 @@ public sealed class PlacementForecast
         }
     }
 
-    /// <summary>Finds out why no node can run the tasks of a service after an update, although their old tasks have stopped.</summary>
-    /// <returns>The reason. Empty if a node can run a task.</returns>
+    /// <summary>Explains why no node could run an updated service, even after its old tasks stop.</summary>
+    /// <returns>The reason, or an empty string if a task can be placed.</returns>
     public string FindObstacle(Service service)
     {
         foreach (ClusterTask old in _tasks.Where(t => t.ServiceId == service.Id))
@@ -68,9 +68,9 @@ public sealed class PlacementForecast
         return Place(service, 1).Reason;
     }
 
-    /// <summary>Places new tasks of a service. Later calls include them.</summary>
+    /// <summary>Simulates placing new tasks for a service. Subsequent calls take them into account.</summary>
     /// <param name="count">The number of new tasks, at most <see cref="MaxTasks"/>.</param>
-    /// <returns>The names of the nodes, one for each task that gets a node, and the reason why the other tasks get none.</returns>
+    /// <returns>The node name for each placed task, and the reason any others could not be placed.</returns>
     public (IReadOnlyList<string> Nodes, string Reason) Place(Service service, int count)
     {
         ClusterTask[] tasks = [.. Enumerable.Range(0, count).Select(_ => Create(service))];
@@ -84,7 +84,7 @@ public sealed class PlacementForecast
     private ClusterTask Create(Service service) =>
         new()
         {
-            // The placer only needs different ids.
+            // Any unique ID will do.
             Id = $"new-{++_created}",
             ServiceId = service.Id,
             Slot = (ulong)_created,

@@ -8,11 +8,11 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Client;
 
-/// <summary>Finds published ports that do not work, in the descriptions of the nodes. All methods are pure functions.</summary>
+/// <summary>Detects broken published ports from node descriptions. Has no side effects.</summary>
 internal static class PortReports
 {
-    /// <summary>Finds the ports of a service that are published on all nodes, but do not work on some of them.</summary>
-    /// <returns>One text for each problem: what happened, then what to do, without the last full stop.</returns>
+    /// <summary>Finds a service's ingress ports that are not working on some nodes.</summary>
+    /// <returns>One message per problem, giving the cause and the fix, without a trailing period.</returns>
     public static IReadOnlyList<string> Find(Service service, IReadOnlyCollection<Node> nodes)
     {
         var problems = new List<string>();
@@ -36,8 +36,8 @@ internal static class PortReports
         return problems;
     }
 
-    /// <summary>Finds the address on which a port is published, if no node has it.</summary>
-    /// <returns>The address. Null if a node has it, or if some nodes have not reported yet.</returns>
+    /// <summary>Checks whether a port is published on a host address that no node has.</summary>
+    /// <returns>The missing address, or null if a node has it or some nodes have not reported yet.</returns>
     public static IPAddress? FindMissingAddress(Service service, PortConfig port, IEnumerable<Node> nodes)
     {
         Node[] connected = [.. Connected(nodes)];
@@ -46,7 +46,7 @@ internal static class PortReports
             : null;
     }
 
-    // Other nodes publish no ports.
+    // Only ready nodes with the overlay driver publish ports.
     private static IEnumerable<Node> Connected(IEnumerable<Node> nodes) =>
         nodes
             .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready && n.HasNetworkDriver(NetworkObjects.Overlay))

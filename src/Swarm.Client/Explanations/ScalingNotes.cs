@@ -7,10 +7,12 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Client;
 
-/// <summary>Explains why automatic scaling does not change a service. Each text continues a summary, or is empty. Pure functions.</summary>
+/// <summary>
+/// Explains why a service is not being autoscaled. Each message is empty or meant to be appended to a summary. Has no side effects.
+/// </summary>
 internal static class ScalingNotes
 {
-    /// <summary>Explains what keeps the last task of a service that can scale to zero.</summary>
+    /// <summary>Explains why a service that can scale to zero still has one task.</summary>
     public static string ExplainLastTask(Service service, IEnumerable<Node> nodes)
     {
         if (ScalingSettings.Find(service.Spec) is not { Min: 0 } settings || service.Spec.Replicated.Replicas != 1)
@@ -36,15 +38,15 @@ internal static class ScalingNotes
             + (down.Length == 0 ? "" : $". Nodes that are DOWN count, too, for at most one hour: {NameText.List(down)}");
     }
 
-    /// <summary>Gets whether a service without a range can have had one. Only then is its history needed.</summary>
+    /// <summary>Determines whether a service may have been autoscaled in the past. If not, there is no need to load its history.</summary>
     public static bool CanHaveScaled(Service service) =>
         DeployedReplicas.HasRequestedScaling(service.Spec)
         || ScaledReplicas.FindRange(service.PreviousSpec) is not null
         || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
 
-    /// <summary>Explains how to start the scaling of a service again.</summary>
-    /// <param name="service">The service. It has no range.</param>
-    /// <param name="history">Its specs, the oldest first.</param>
+    /// <summary>Explains how to re-enable autoscaling for a service.</summary>
+    /// <param name="service">A service with no replica range.</param>
+    /// <param name="history">The service's specs, oldest first.</param>
     public static string ExplainEnd(Service service, IEnumerable<ServiceSpec?> history)
     {
         string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last

@@ -8,16 +8,16 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Client;
 
-/// <summary>Finds the reasons why a service does not converge, in its update status and its tasks. Pure.</summary>
+/// <summary>Determines why a service is not converging from its update status and tasks. Has no side effects.</summary>
 internal static class ServiceFailures
 {
-    /// <summary>The reason of a global service or batch job that has no task on any node.</summary>
+    /// <summary>The reason reported when a global service or batch job has no task on any node.</summary>
     public const string NoTasks = "no node has a task of it";
 
     /// <summary>Gets the reason why an update or a rollback failed.</summary>
-    /// <param name="service">The service. It must have an update status.</param>
-    /// <param name="tasks">All tasks of the service.</param>
-    /// <returns>The reason in brackets, after a space. Empty if it is unknown.</returns>
+    /// <param name="service">The service, which must have an update status.</param>
+    /// <param name="tasks">All of the service's tasks.</param>
+    /// <returns>The reason in parentheses with a leading space, or an empty string if unknown.</returns>
     public static string OfUpdate(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Of(failed) : "";
@@ -29,13 +29,13 @@ internal static class ServiceFailures
         return reason.Length > 0 ? $" ({reason})" : "";
     }
 
-    /// <summary>Finds the task because of which an update failed.</summary>
-    /// <returns>The task. Null if it is unknown, or if it no longer exists.</returns>
+    /// <summary>Finds the task that caused an update to fail.</summary>
+    /// <returns>The task, or null if it is unknown or no longer exists.</returns>
     public static ClusterTask? FindCause(Service service, IEnumerable<ClusterTask> tasks) =>
         service.UpdateStatus.GetFailedTaskId() is { } id ? tasks.FirstOrDefault(task => task.Id == id) : null;
 
-    /// <summary>Gets the first reason why a slot does not run.</summary>
-    /// <returns>The name of the task and the reason. Empty if no task has one.</returns>
+    /// <summary>Gets the first known reason that a slot is not running.</summary>
+    /// <returns>The task name and reason, or an empty string if there is none.</returns>
     public static string OfSlots(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         foreach (List<ClusterTask> slot in SlotsOf(service, tasks))
@@ -58,10 +58,10 @@ internal static class ServiceFailures
         return "";
     }
 
-    /// <summary>Finds a slot whose task ended and is not replaced, because of the restart policy.</summary>
-    /// <param name="service">The service. It must not have an update in progress.</param>
-    /// <param name="tasks">All tasks of the service.</param>
-    /// <returns>What happened, with the setting that prevents a restart. Empty if there is no such slot.</returns>
+    /// <summary>Finds a slot whose task has exited and whose restart policy prevents a replacement.</summary>
+    /// <param name="service">The service, which must not have an update in progress.</param>
+    /// <param name="tasks">All of the service's tasks.</param>
+    /// <returns>What happened and which setting prevents a restart, or an empty string if there is no such slot.</returns>
     public static string Final(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         foreach (List<ClusterTask> slot in SlotsOf(service, tasks))
@@ -93,7 +93,7 @@ internal static class ServiceFailures
         return "";
     }
 
-    // A service whose work always ends at once never converges, although no task has an error.
+    // A service whose tasks always exit immediately never converges, even though none reports an error.
     private static string OfCompletion(List<ClusterTask> slot)
     {
         ClusterTask newest = slot[^1];
@@ -104,7 +104,7 @@ internal static class ServiceFailures
             : "";
     }
 
-    /// <summary>Says why the newest task of a slot is not restarted. Null if it is restarted.</summary>
+    /// <summary>Explains why a slot's newest task will not be restarted, or returns null if it will be.</summary>
     public static string? LimitOf(List<ClusterTask> slot) =>
         slot[^1].Spec?.Restart switch
         {
@@ -118,18 +118,18 @@ internal static class ServiceFailures
             _ => null,
         };
 
-    /// <summary>Gets whether the work of a task ended without a request to stop.</summary>
-    /// <returns>True if the work ended.</returns>
+    /// <summary>Determines whether a task terminated without being asked to stop.</summary>
+    /// <returns>True if the task completed, failed or was rejected.</returns>
     public static bool EndedByItself(ClusterTask task) =>
         task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
 
     private static string NameOf(Service service, ClusterTask task) =>
         string.Create(CultureInfo.InvariantCulture, $"{service.Spec.Annotations?.Name}.{task.Slot}");
 
-    /// <summary>Groups tasks by their slots. In a global service, each node is a slot.</summary>
-    /// <param name="service">The service. Null if it is unknown.</param>
-    /// <param name="tasks">The tasks of the service.</param>
-    /// <returns>The tasks of each slot, oldest first.</returns>
+    /// <summary>Groups tasks by slot. In a global service, each node counts as a slot.</summary>
+    /// <param name="service">The service, or null if unknown.</param>
+    /// <param name="tasks">The service's tasks.</param>
+    /// <returns>The tasks in each slot, oldest first.</returns>
     public static IEnumerable<List<ClusterTask>> SlotsOf(Service? service, IEnumerable<ClusterTask> tasks) =>
         tasks
             .Where(static t => t.DesiredState < TaskState.Remove)

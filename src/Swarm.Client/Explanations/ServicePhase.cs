@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>The phase of a service on its way to its desired state.</summary>
+/// <summary>Describes where a service is in converging to its desired state.</summary>
 public enum ServicePhase
 {
-    /// <summary>Tasks are missing or not running yet, or there are too many tasks, or some tasks have an older spec.</summary>
+    /// <summary>Some tasks are missing, not yet running, surplus or out of date.</summary>
     Converging,
 
-    /// <summary>Exactly the desired tasks are running, all with the newest spec. For a batch job: all its tasks have completed.</summary>
+    /// <summary>Exactly the desired tasks are running, all with the latest spec. For a batch job, all tasks have completed.</summary>
     Converged,
 
-    /// <summary>An update or rollback is paused after failures. The service does not change until someone updates it.</summary>
+    /// <summary>An update or rollback was paused because of failures. It stays paused until the service is updated.</summary>
     Paused,
 
-    /// <summary>The last update failed, and the cluster restored the previous spec. Exactly the desired tasks are running with it.</summary>
+    /// <summary>The last update failed and was rolled back. Exactly the desired tasks are running with the previous spec.</summary>
     RolledBack,
 
     /// <summary>
-    /// A task ended, and the restart policy does not allow a replacement. The service does not converge until someone updates it.
+    /// A task has exited and the restart policy prevents replacing it. The service will not converge until it is updated.
     /// </summary>
     Stopped,
 
-    /// <summary>The canaries of an update run. The other tasks keep the previous spec until the promotion.</summary>
+    /// <summary>An update's canaries are running. The other tasks keep the previous spec until the update is promoted.</summary>
     Canary,
 }

@@ -8,22 +8,19 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Client;
 
-/// <summary>The progress of a service at one moment. Immutable.</summary>
-/// <param name="ServiceId">The id of the service.</param>
-/// <param name="Name">The name of the service.</param>
+/// <summary>A snapshot of a service's progress. Immutable.</summary>
+/// <param name="ServiceId">The service ID.</param>
+/// <param name="Name">The service name.</param>
 /// <param name="Desired">
-/// The number of tasks that must run: the replicas, or one for each node on which a global service has a task. For a batch job, the number
-/// of tasks that must complete.
+/// The desired task count: the number of replicas or, for a global service, of nodes that have a task. For a batch job, the number of
+/// required completions.
 /// </param>
-/// <param name="Running">The number of tasks that are running and must keep running.</param>
+/// <param name="Running">The number of running tasks, excluding those being stopped.</param>
 /// <param name="Updated">
 /// The number of tasks in <paramref name="Running"/> that have the newest spec. For a batch job, the number of tasks that have completed.
 /// </param>
-/// <param name="Phase">The phase of the service.</param>
-/// <param name="Reason">
-/// The reason why the service has not converged: why the update failed, what the first pending task waits for, or how a task failed. Can be
-/// empty.
-/// </param>
+/// <param name="Phase">The current phase.</param>
+/// <param name="Reason">Why the service has not converged, such as a failed update or a pending or failed task. May be empty.</param>
 public sealed record ServiceProgress(
     string ServiceId,
     string Name,
@@ -34,17 +31,19 @@ public sealed record ServiceProgress(
     string Reason
 )
 {
-    /// <summary>Gets whether the service is a batch job. Then the progress is that of its current run.</summary>
+    /// <summary>Gets whether the service is a batch job, in which case the progress refers to its current run.</summary>
     public bool IsBatchJob { get; init; }
 
-    /// <summary>Gets the time without failures after which the leader promotes canaries. Null if only a user promotes them.</summary>
+    /// <summary>
+    /// Gets how long canaries must run without failure before they are promoted automatically, or null if promotion is manual.
+    /// </summary>
     public TimeSpan? PromoteAfter { get; init; }
 
-    /// <summary>Gets whether canaries wait, and the service has more replicas than before, which have not started yet.</summary>
+    /// <summary>Gets whether canaries are awaiting promotion while newly added replicas have yet to start.</summary>
     internal bool IsGrowing { get; init; }
 
-    /// <summary>Computes the progress of a service from its tasks. Pure.</summary>
-    /// <param name="tasks">All tasks of the service.</param>
+    /// <summary>Computes a service's progress from its tasks, without side effects.</summary>
+    /// <param name="tasks">All of the service's tasks.</param>
     public static ServiceProgress Of(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -54,7 +53,7 @@ public sealed record ServiceProgress(
             return BatchJobRunProgress.Of(service, tasks);
         }
 
-        // The restart policy allows the work of these tasks to end, so they count as updated.
+        // The restart policy allows these tasks to complete, so they count as updated.
         ulong completed = (ulong)ServiceFailures.SlotsOf(service, tasks).Count(slot => HasCompleted(service, slot));
         ulong replicas = 0;
         ulong running = 0;
@@ -91,7 +90,7 @@ public sealed record ServiceProgress(
         };
     }
 
-    // Old tasks that fail do not count: the canaries can be their repair.
+    // Ignore failing old tasks: the canaries may be the fix for them.
     private static bool HasNewSlots(Service service, IReadOnlyCollection<ClusterTask> tasks, ulong desired)
     {
         List<ClusterTask>[] slots = [.. ServiceFailures.SlotsOf(service, tasks)];

@@ -7,12 +7,12 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>The story of a service in words: its progress, and the story of each slot. Immutable.</summary>
-/// <param name="Progress">The progress of the service.</param>
-/// <param name="Summary">The progress in words. Example: "3 of 5 tasks are running".</param>
-/// <param name="Advice">A way to solve a problem of the complete service, for example of a failed update. Can be empty.</param>
-/// <param name="Slots">The story of each slot, ordered by slot or node.</param>
-/// <param name="MissingNodes">For a global service: the nodes without a task, with the reasons. Otherwise empty.</param>
+/// <summary>A human-readable explanation of a service's progress and the state of each slot. Immutable.</summary>
+/// <param name="Progress">The service's progress.</param>
+/// <param name="Summary">A progress summary, such as "3 of 5 tasks are running".</param>
+/// <param name="Advice">A suggested fix for a service-wide problem, such as a failed update. May be empty.</param>
+/// <param name="Slots">An explanation for each slot, ordered by slot or node.</param>
+/// <param name="MissingNodes">The nodes where a global service has no task, and why. Empty for other services.</param>
 public sealed record ServiceStory(
     ServiceProgress Progress,
     string Summary,
@@ -24,37 +24,35 @@ public sealed record ServiceStory(
     private const int MaxReasons = 3;
 
     /// <summary>
-    /// The published ports that do not work on some nodes, with the reason and a way to solve it. Texts without the last full stop. Default:
-    /// empty.
+    /// Gets the cause and fix for each published port that is not working on some nodes. Messages have no trailing period.
     /// </summary>
     public IReadOnlyList<string> PortProblems { get; init; } = [];
 
-    /// <summary>Gets what nodes with tasks of the service report about themselves. Texts without the last full stop. Default: empty.</summary>
+    /// <summary>Gets any problems reported by the nodes running the service. Messages have no trailing period.</summary>
     public IReadOnlyList<string> NodeProblems { get; init; } = [];
 
     /// <summary>
-    /// Gets where the local volumes of the service are. Texts without the last full stop. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.
+    /// Gets descriptions of where the service's local volumes are, without trailing periods. Populated only by
+    /// <see cref="ServiceOperations.ExplainAsync"/>.
     /// </summary>
     public IReadOnlyList<string> Data { get; init; } = [];
 
-    /// <summary>
-    /// Gets the last runs of a batch job in words, newest first: at most 20 texts without the last full stop. Default: empty.
-    /// </summary>
+    /// <summary>Gets descriptions of up to 20 recent batch job runs, newest first, without trailing periods.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
-    /// <summary>Gets the last decisions and the problem of automatic scaling. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.</summary>
+    /// <summary>
+    /// Gets recent autoscaling decisions and any current problem. Populated only by <see cref="ServiceOperations.ExplainAsync"/>.
+    /// </summary>
     public Api.Ext.ScalingStatus Scaling { get; init; } = new();
 
-    /// <summary>Gets what became of the planned times of a batch job. Only <see cref="ServiceOperations.ExplainAsync"/> reads it.</summary>
+    /// <summary>Gets a scheduled batch job's occurrence history. Populated only by <see cref="ServiceOperations.ExplainAsync"/>.</summary>
     public Api.Ext.ScheduleStatus Schedule { get; init; } = new();
 
-    /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
-    /// <param name="tasks">
-    /// All tasks of the cluster. With only the tasks of the service, the free amounts of the nodes are too large.
-    /// </param>
-    /// <param name="nodes">All nodes of the cluster.</param>
+    /// <summary>Explains a service based on the cluster state, without side effects.</summary>
+    /// <param name="tasks">All tasks in the cluster. Passing only the service's tasks would overestimate free node resources.</param>
+    /// <param name="nodes">All nodes in the cluster.</param>
     /// <param name="services">
-    /// All services of the cluster. They explain why a service waits for another one. Default: null, which leaves this out.
+    /// All services in the cluster, used to explain waits on dependencies, or null to omit those explanations.
     /// </param>
     public static ServiceStory Of(
         Service service,
@@ -86,12 +84,12 @@ public sealed record ServiceStory(
         };
     }
 
-    /// <summary>Creates the story of the slot of one task from the state of the cluster. Pure.</summary>
-    /// <param name="task">The task. It can be an earlier task of the slot.</param>
-    /// <param name="service">The service of the task. Null if the task has no service, or if the service was removed.</param>
-    /// <param name="tasks">All tasks of the cluster. See <see cref="Of"/>.</param>
-    /// <param name="nodes">All nodes of the cluster.</param>
-    /// <param name="services">All services of the cluster, or null. See <see cref="Of"/>.</param>
+    /// <summary>Explains a task's slot based on the cluster state, without side effects.</summary>
+    /// <param name="task">The slot's current task or a previous one.</param>
+    /// <param name="service">The task's service, or null if it has none or the service was removed.</param>
+    /// <param name="tasks">All tasks in the cluster. See <see cref="Of"/>.</param>
+    /// <param name="nodes">All nodes in the cluster.</param>
+    /// <param name="services">All services in the cluster, or null. See <see cref="Of"/>.</param>
     internal static SlotStory OfTask(
         ClusterTask task,
         Service? service,
@@ -101,7 +99,7 @@ public sealed record ServiceStory(
         IReadOnlyCollection<Service>? services = null
     )
     {
-        // Each run of a batch job has its own story.
+        // Each batch job run is explained separately.
         IEnumerable<ClusterTask> slot = tasks.Where(t =>
             service is not null
             && t.ServiceId == task.ServiceId
@@ -115,7 +113,7 @@ public sealed record ServiceStory(
         );
     }
 
-    /// <summary>Adds what the leader plans for a batch job with a schedule.</summary>
+    /// <summary>Adds a batch job's schedule status and next run time.</summary>
     internal ServiceStory WithSchedule(Service batchJob, Api.Ext.ScheduleStatus schedule)
     {
         string plan;
@@ -139,7 +137,7 @@ public sealed record ServiceStory(
         };
     }
 
-    /// <summary>Gets the first reason why the service does not converge, in one line. Empty if there is none.</summary>
+    /// <summary>Gets a one-line reason why the service is not converging, or an empty string if there is none.</summary>
     internal string FindReason()
     {
         if (
@@ -165,7 +163,7 @@ public sealed record ServiceStory(
         return NodeProblems.Count > 0 ? NodeProblems[0] : "";
     }
 
-    /// <summary>Gets the first way to solve a problem. Empty if there is none.</summary>
+    /// <summary>Gets the first suggested fix, or an empty string if there is none.</summary>
     internal string FindAdvice() => Slots.Select(static s => s.Advice).Prepend(Advice).FirstOrDefault(static a => a.Length > 0) ?? "";
 
     private static string[] FindNodeProblems(IEnumerable<ClusterTask> tasks, IEnumerable<Node> nodes)
@@ -186,7 +184,7 @@ public sealed record ServiceStory(
         ];
     }
 
-    // An automatic rollback has already restored the previous spec. The service then has no previous spec, so another rollback would fail.
+    // Do not suggest a rollback after an automatic one: no previous spec is left, so it would fail.
     private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks, SlotStory[] slots)
     {
         string name = progress.Name;
@@ -200,7 +198,7 @@ public sealed record ServiceStory(
                 ? advice + ". "
                 : "";
 
-        // An image that was loaded later is such a cause.
+        // One such external cause is an image that was loaded only after the update.
         string retry = $". If the cause was outside of the service, try again with \"swarmctl service update {name} --force\"";
         return output
             + progress.Phase switch
@@ -217,7 +215,7 @@ public sealed record ServiceStory(
             };
     }
 
-    // The advice for the service already leads to the failed task of its update.
+    // The service-level advice already points to the task that failed the update.
     private static SlotStory[] WithoutAdviceForTheUpdate(Service service, ClusterTask[] tasks, SlotStory[] slots)
     {
         if (ServiceFailures.FindCause(service, tasks) is null)

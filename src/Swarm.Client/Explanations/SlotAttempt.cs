@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>An earlier task of a slot, or several tasks that ended in the same way one after the other. Immutable.</summary>
-/// <param name="TaskId">The id of the newest of these tasks.</param>
-/// <param name="Text">How the task ended, and where. Example: "failed on node-1: exit code 3".</param>
-/// <param name="At">The time when the newest of these tasks ended. Null if it is unknown.</param>
+/// <summary>A slot's previous task, or several consecutive tasks with the same outcome. Immutable.</summary>
+/// <param name="TaskId">The ID of the most recent task.</param>
+/// <param name="Text">The outcome and node, such as "failed on node-1: exit code 3".</param>
+/// <param name="At">When the most recent task stopped, or null if unknown.</param>
 /// <param name="Count">The number of tasks, at least 1.</param>
 public sealed record SlotAttempt(string TaskId, string Text, DateTimeOffset? At, int Count)
 {

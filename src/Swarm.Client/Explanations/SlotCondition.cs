@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>The conditions of a slot: one replica of a service, or its task on one node.</summary>
+/// <summary>The state of a slot, which is one replica of a service or a global service's task on one node.</summary>
 public enum SlotCondition
 {
-    /// <summary>The task waits for a node, for networks, for another service, or for the end of a delay.</summary>
+    /// <summary>The task is waiting for a node, a network or another service, or for a delay to elapse.</summary>
     Waiting,
 
-    /// <summary>The task has a node, and the node prepares or starts it.</summary>
+    /// <summary>The assigned node is preparing or starting the task.</summary>
     Starting,
 
     /// <summary>The task is running.</summary>
     Running,
 
-    /// <summary>The tasks of this slot end again and again. The newest task is not healthy yet.</summary>
+    /// <summary>The slot's tasks keep exiting, and the newest is not healthy yet.</summary>
     CrashLoop,
 
-    /// <summary>The task of a batch job has completed.</summary>
+    /// <summary>The batch job task has completed.</summary>
     Completed,
 
-    /// <summary>The task must end, and no other task replaces it.</summary>
+    /// <summary>The task is being stopped without a replacement.</summary>
     Stopping,
 
-    /// <summary>The task has ended, and the restart policy does not allow a replacement.</summary>
+    /// <summary>The task has exited, and the restart policy prevents replacing it.</summary>
     Stopped,
 }

@@ -8,21 +8,21 @@ using Swarm.Scheduler;
 
 namespace Swarm.Client;
 
-/// <summary>Creates the stories of slots. Pure.</summary>
-/// <param name="service">The service. Null if the tasks have no service.</param>
+/// <summary>Explains the state of a service's slots. Has no side effects.</summary>
+/// <param name="service">The service, or null if the tasks have none.</param>
 /// <param name="nodes">Explains why nodes cannot run a task.</param>
-/// <param name="starts">Explains why other services do not become ready.</param>
+/// <param name="starts">Explains why start dependencies are not ready.</param>
 internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, StartExplainer starts, DateTimeOffset now)
 {
-    /// <summary>Gets whether a slot is part of the service now. Earlier slots of a service that was scaled down are not.</summary>
-    /// <param name="slot">The tasks of the slot, oldest first.</param>
-    /// <returns>True if the slot has a task that must run, is stopping, or ended and is not replaced.</returns>
+    /// <summary>Determines whether a slot is still part of the service, rather than left over from a scale-down.</summary>
+    /// <param name="slot">The slot's tasks, oldest first.</param>
+    /// <returns>True if the slot has a task that should be running, is stopping, or has exited and will not be replaced.</returns>
     public static bool IsCurrent(List<ClusterTask> slot) =>
         slot.Exists(static t => t.DesiredState <= TaskState.Complete || !t.ObservedState().IsTerminal())
         || (ServiceFailures.EndedByItself(slot[^1]) && ServiceFailures.LimitOf(slot) is not null);
 
-    /// <summary>Creates the story of a slot.</summary>
-    /// <param name="slot">The tasks of the slot, oldest first. At least one.</param>
+    /// <summary>Explains a slot's state.</summary>
+    /// <param name="slot">The slot's tasks, oldest first. Must not be empty.</param>
     public SlotStory Explain(List<ClusterTask> slot)
     {
         ClusterTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
@@ -82,13 +82,13 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             advice += $". Or stop all tasks on the node now, with \"swarmctl node drain {NameText.Of(draining)} --deadline 0s\"";
         }
 
-        // The status of a waiting task is written again with each new reason.
+        // A waiting task's status timestamp resets whenever the reason changes, so use its creation time.
         DateTimeOffset? since = (condition == SlotCondition.Waiting ? task.Meta?.CreatedAt : task.Status?.Timestamp).ToTime();
         return new SlotStory(NameOf(task), task.Id, condition, summary, since, obstacles, attempts, advice);
     }
 
     /// <summary>Finds the nodes on which a global service has no task.</summary>
-    /// <returns>The nodes with their reasons. Empty if the service is not global.</returns>
+    /// <returns>The nodes and their reasons, or an empty list if the service is not global.</returns>
     public IReadOnlyList<NodeObstacle> ExplainMissing(IReadOnlyCollection<ClusterTask> tasks)
     {
         if (service?.Spec.ModeCase is not (ServiceSpec.ModeOneofCase.Global or ServiceSpec.ModeOneofCase.GlobalJob))
@@ -101,7 +101,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     }
 
     /// <summary>Gets advice for a global service that has no task on any node.</summary>
-    /// <returns>The advice. Empty if there is none.</returns>
+    /// <returns>The advice, or an empty string if there is none.</returns>
     public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
 
     private Node? FindDrainingNode(List<ClusterTask> slot, ClusterTask newest) =>
@@ -117,7 +117,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             Endpoint = service.Endpoint,
         };
 
-    // With start-first, the old task can have what the new task needs: its place on the node, its port, its resources or its volume.
+    // With start-first, the old task may hold something the new one needs: per-node replica capacity, a port, resources or a volume.
     private bool WaitsForOldTask(List<ClusterTask> slot, ClusterTask task, IReadOnlyList<NodeObstacle> obstacles) =>
         service?.Spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
         && service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Paused
@@ -131,7 +131,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
                 )
         );
 
-    // Such a task is prepared, and waits only for its start.
+    // The task is prepared but has not been told to start.
     private static bool IsReadyToStart(ClusterTask task) =>
         task.ObservedState() == TaskState.Ready && task.DesiredState < TaskState.Running;
 
@@ -233,7 +233,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         string ready = $"is prepared on {node}";
         IReadOnlyList<string> services = task.Annotations.GetStartDependencies();
 
-        // Nobody waits for a task on a lost node.
+        // Tasks on lost nodes do not hold up their replacements.
         ClusterTask[] earlier = [.. slot.Where(t => t.Id != task.Id && nodes.Find(t.NodeId)?.HasLost(t) != true)];
         if (services.Count > 0 && earlier.Length == 0)
         {
@@ -242,7 +242,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
         if (Array.Exists(earlier, static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()))
         {
-            // With start-first, the previous task stops only afterwards.
+            // With start-first, the previous task stops only after this one starts.
             return Array.Exists(earlier, static t => t.MustRun())
                 ? $"{ready}, and will replace the previous task"
                 : $"{ready}, and starts when the previous task has stopped";
@@ -254,7 +254,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             : $"{ready}, and starts soon";
     }
 
-    // The node repeats a step after an error that can be temporary.
+    // An active task can have an error, because the node retries transient failures.
     private static string ErrorOf(ClusterTask task) => (task.Status?.Err ?? "").TrimEnd('.');
 
     private static string DescribeStart(ClusterTask task, string node) =>

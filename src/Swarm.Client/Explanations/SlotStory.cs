@@ -2,16 +2,17 @@
 namespace Swarm.Client;
 
 /// <summary>
-/// The story of a slot in words: its current task, the reason why this task does not run, and how earlier tasks ended. Immutable.
+/// A human-readable explanation of a slot: its current task, anything keeping it from running, and what happened to previous tasks.
+/// Immutable.
 /// </summary>
-/// <param name="Name">The name of the slot: SERVICE.SLOT. For a global service, it is SERVICE.NODE.</param>
+/// <param name="Name">The slot name: SERVICE.SLOT, or SERVICE.NODE for a global service.</param>
 /// <param name="TaskId">The id of the newest task.</param>
-/// <param name="Condition">The condition, for programs.</param>
-/// <param name="Summary">The condition in words, to follow the name. Example: "waits, because none of the 3 nodes can run it".</param>
-/// <param name="Since">The time since when the newest task is in its state. Null if it is unknown.</param>
-/// <param name="Obstacles">The reason of each node that cannot run the task. Empty if the task has a node.</param>
-/// <param name="Attempts">The earlier tasks, newest first. The cluster keeps only the last tasks of each slot.</param>
-/// <param name="Advice">A way to solve the problem. Empty if there is no problem, or if time solves it.</param>
+/// <param name="Condition">The machine-readable condition.</param>
+/// <param name="Summary">A description of the condition, to display after the name.</param>
+/// <param name="Since">When the newest task entered its current state, or null if unknown.</param>
+/// <param name="Obstacles">Why each unsuitable node cannot run the task. Empty once the task is assigned.</param>
+/// <param name="Attempts">The previous tasks, newest first. The cluster retains only a limited history per slot.</param>
+/// <param name="Advice">A suggested fix. Empty if there is no problem or it will resolve itself.</param>
 public sealed record SlotStory(
     string Name,
     string TaskId,

@@ -4,14 +4,14 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>Finds out whether a task waits for a service that cannot become ready without a user. Pure.</summary>
-/// <param name="services">All services of the cluster. Null if they are unknown.</param>
-/// <param name="tasks">All tasks of the cluster.</param>
+/// <summary>Detects start dependencies that cannot become ready without user intervention. Has no side effects.</summary>
+/// <param name="services">All services in the cluster, or null if unknown.</param>
+/// <param name="tasks">All tasks in the cluster.</param>
 internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IReadOnlyCollection<ClusterTask> tasks)
 {
-    /// <summary>Finds the first service that does not become ready.</summary>
+    /// <summary>Finds the first dependency that is stuck.</summary>
     /// <param name="names">The names of the services that must be ready first.</param>
-    /// <returns>The service with its problem, to follow "waits for". The advice solves it. Null if there is no such service.</returns>
+    /// <returns>A phrase that can follow "waits for" and a suggested fix, or null if no dependency is stuck.</returns>
     public (string Problem, string Advice)? Find(IReadOnlyList<string> names)
     {
         foreach (string name in services is null ? [] : names)

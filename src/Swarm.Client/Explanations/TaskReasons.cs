@@ -6,13 +6,13 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Gets the reason why a task is pending or has ended, as text.</summary>
+/// <summary>Describes why a task is pending or has stopped.</summary>
 public static class TaskReasons
 {
-    /// <summary>Gets the reason from the status of a task.</summary>
+    /// <summary>Gets the reason from a task's status.</summary>
     /// <returns>
-    /// The error of the task. Without an error: the services for which the task waits, or the unusual status message of a task without a
-    /// node. Otherwise an empty string.
+    /// The first of these that applies: the task's error, the services it is waiting for, an unassigned task's non-routine status message,
+    /// or an empty string.
     /// </returns>
     public static string Of(ClusterTask task)
     {
@@ -41,11 +41,10 @@ public static class TaskReasons
     }
 
     /// <summary>
-    /// Gets the error of the previous task in the same slot. If tasks of a slot fail again and again, the newest task has no error yet. This
-    /// error then explains why the slot does not run.
+    /// Gets the error from the slot's previous task. In a crash loop, this explains the failure while the newest task has no error yet.
     /// </summary>
-    /// <param name="slot">The tasks of the same slot, in any order. They can include <paramref name="task"/>.</param>
-    /// <returns>The error. Empty if the previous task had no error or did other work, because an update replaced it.</returns>
+    /// <param name="slot">The slot's tasks, in any order. May include <paramref name="task"/>.</param>
+    /// <returns>The error, or an empty string if the previous task had none or ran a different spec.</returns>
     public static string OfPrevious(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -55,6 +54,5 @@ public static class TaskReasons
         return isSameWork ? previous!.Status?.Err ?? "" : "";
     }
 
-    /// <summary>Gets the time when a task was created.</summary>
     internal static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue;
 }

@@ -5,24 +5,22 @@ using System.Text.Json.Nodes;
 
 namespace Swarm.Client.Images;
 
-/// <summary>
-/// The layers of the images in an archive. A node that already has some of them does not need their files. Immutable.
-/// </summary>
+/// <summary>Indexes the layers in an image archive, so that those a node already has can be skipped. Immutable.</summary>
 internal sealed class ArchiveLayers
 {
-    // The settings of an image are small.
+    // Manifests and image configs are small, so larger entries need not be parsed.
     private const int MaxSettingsBytes = 1024 * 1024;
 
     private readonly string _path;
 
-    // The layers of each image, from the lowest one.
+    // Each image's layers, base layer first.
     private readonly List<Layer[]> _images = [];
 
     private ArchiveLayers(string path) => _path = path;
 
     /// <summary>Reads the layers of an archive.</summary>
-    /// <param name="path">The path of the archive. A compressed archive is always sent completely, so it has no layers here.</param>
-    /// <param name="cancellationToken">Cancels the reading.</param>
+    /// <param name="path">The archive path. A compressed archive yields no layers and is always sent in full.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     /// <exception cref="Core.SwarmException">InvalidArgument: the file is not an archive.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async Task<ArchiveLayers> ReadAsync(string path, CancellationToken cancellationToken)
@@ -47,29 +45,29 @@ internal sealed class ArchiveLayers
             string[] files = [.. ImageDigest.GetItems(image?["Layers"]).Select(static l => l?.ToString() ?? "")];
             string[] digests = [.. ImageDigest.GetItems(config?["rootfs"]?["diff_ids"]).Select(static d => d?.ToString() ?? "")];
 
-            // With an unknown digest, the file of the layer is always sent.
+            // A layer with an unknown digest is always sent.
             layers._images.Add([.. files.Select((file, i) => new Layer(file, files.Length == digests.Length ? digests[i] : ""))]);
         }
 
         return layers;
     }
 
-    /// <summary>Finds the files that a node does not need.</summary>
-    /// <param name="images">The digests of the layers of each image of the node, from the lowest one.</param>
-    /// <returns>The names of the files, in alphabetical order.</returns>
+    /// <summary>Finds the layer files that a node already has.</summary>
+    /// <param name="images">The layer digests of each image on the node, base layer first.</param>
+    /// <returns>The file names, sorted.</returns>
     public IReadOnlyList<string> FindKnownFiles(IReadOnlyCollection<IReadOnlyList<string>> images)
     {
         List<Layer> known = [],
             needed = [];
         foreach (Layer[] image in _images)
         {
-            // An engine finds a layer only together with all layers below it.
+            // An engine can reuse a layer only if all the layers beneath it match too.
             int common = images.Select(i => image.Zip(i).TakeWhile(static l => l.First.Digest == l.Second).Count()).DefaultIfEmpty().Max();
             known.AddRange(image.Take(common));
             needed.AddRange(image.Skip(common));
         }
 
-        // Older engines save equal layers only once. The other files are links to the first one.
+        // Older engines save identical layers once and link to that file, so keep any file whose digest is still needed.
         return
         [
             .. known
@@ -80,8 +78,8 @@ internal sealed class ArchiveLayers
         ];
     }
 
-    /// <summary>Opens the archive without some of its files.</summary>
-    /// <returns>The archive, at its start. A copy is deleted when the stream is closed.</returns>
+    /// <summary>Opens the archive with the given files omitted.</summary>
+    /// <returns>A stream positioned at the start. Any temporary copy is deleted when it is closed.</returns>
     /// <exception cref="IOException">The archive cannot be read, or its copy cannot be written.</exception>
     public async Task<Stream> OpenWithoutAsync(IReadOnlyCollection<string> files, CancellationToken cancellationToken)
     {
@@ -90,7 +88,7 @@ internal sealed class ArchiveLayers
             return File.OpenRead(_path);
         }
 
-        // Other users cannot read this file.
+        // GetTempFileName creates a file that other users cannot read.
         string path = Path.GetTempFileName();
         var copy = new FileStream(
             path,
@@ -129,7 +127,7 @@ internal sealed class ArchiveLayers
         }
         catch (JsonException)
         {
-            // Another file that starts with the same character.
+            // Not JSON after all, despite its first character.
             return null;
         }
     }

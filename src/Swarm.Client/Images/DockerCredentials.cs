@@ -8,25 +8,23 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>
-/// Reads the registry credentials that <c>docker login</c> has stored for the current user: in <c>config.json</c>, or in a credential helper.
-/// Thread-safe.
-/// </summary>
+/// <summary>Reads the current user's <c>docker login</c> credentials from <c>config.json</c> or a credential helper. Thread-safe.</summary>
 public static class DockerCredentials
 {
     private const string HubKey = "https://index.docker.io/v1/";
 
-    // Helpers use this name for tokens.
+    // The user name that credential helpers return for identity tokens.
     private const string TokenUser = "<token>";
 
-    /// <summary>Finds the credentials for the registry of an image.</summary>
+    /// <summary>Finds the credentials for an image's registry.</summary>
     /// <param name="image">The image, for example <c>registry.example.com/web:1</c>.</param>
     /// <param name="directory">
-    /// The directory of <c>config.json</c>. Default: the variable DOCKER_CONFIG, or <c>.docker</c> in the home directory.
+    /// The directory containing <c>config.json</c>. Defaults to the DOCKER_CONFIG environment variable, or <c>.docker</c> in the home
+    /// directory.
     /// </param>
-    /// <param name="cancellationToken">Cancels the call of a credential helper.</param>
-    /// <returns>The credentials. Null if there are none.</returns>
-    /// <exception cref="SwarmException">The file is not valid, or the credential helper does not work.</exception>
+    /// <param name="cancellationToken">Cancels the lookup.</param>
+    /// <returns>The credentials, or null if there are none.</returns>
+    /// <exception cref="SwarmException">The file is invalid, or the credential helper could not be run.</exception>
     public static async Task<RegistryCredentials?> FindAsync(
         string image,
         string? directory = null,
@@ -142,7 +140,7 @@ public static class DockerCredentials
             };
     }
 
-    // Old versions of Docker stored the address of the registry with its scheme and path.
+    // Older Docker versions included the scheme and path in the registry address.
     private static string HostOf(string key)
     {
         int scheme = key.IndexOf("://", StringComparison.Ordinal);

@@ -12,8 +12,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// Reads and changes archives with container images: the files of <c>docker save</c>, of <c>docker buildx build --output type=docker</c>, and of
-/// .NET's <c>PublishContainer</c>. Thread-safe.
+/// Reads and modifies image archives produced by <c>docker save</c>, <c>docker buildx build --output type=docker</c> or .NET's
+/// <c>PublishContainer</c>. Thread-safe.
 /// </summary>
 public static class ImageArchive
 {
@@ -24,10 +24,10 @@ public static class ImageArchive
     private const string NameAnnotation = "io.containerd.image.name";
 
     /// <summary>Reads the names of the images in an archive.</summary>
-    /// <param name="path">The path of the archive. It can be compressed with gzip.</param>
-    /// <param name="cancellationToken">Cancels the reading.</param>
-    /// <returns>The names. Empty if the images have no names.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with images.</exception>
+    /// <param name="path">The path of the archive, which may be gzip-compressed.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>The names, or an empty list if the images are untagged.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: the file is not an image archive.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async Task<IReadOnlyList<string>> ReadNamesAsync(string path, CancellationToken cancellationToken = default)
     {
@@ -41,7 +41,7 @@ public static class ImageArchive
                 {
                     JsonNode content = await ParseAsync(data, path, cancellationToken);
 
-                    // An archive can have both files. Then they have the same names.
+                    // If an archive has both files, they list the same names.
                     names = entry.Name == Manifest ? GetNames(content) : names ?? [];
                 }
             },
@@ -51,15 +51,15 @@ public static class ImageArchive
     }
 
     /// <summary>
-    /// Computes a digest of what an image contains. Unlike the id of the image, it does not depend on the time of the build. So two builds of
-    /// the same files have the same digest.
+    /// Computes a digest of an image's content. Unlike the image ID, it ignores build timestamps, so two builds of the same files have the
+    /// same digest.
     /// </summary>
-    /// <param name="path">The path of an archive with one image. It must not be compressed.</param>
+    /// <param name="path">The path of an uncompressed, single-image archive.</param>
     /// <param name="cancellationToken">Cancels the computation.</param>
     /// <returns>64 hexadecimal digits.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the file is not a single-image archive.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
     {
@@ -90,15 +90,15 @@ public static class ImageArchive
             : throw Reject(path, "exactly one image");
     }
 
-    /// <summary>Copies an archive with one image, and gives the image another name.</summary>
+    /// <summary>Copies a single-image archive, renaming the image.</summary>
     /// <param name="path">The path of the archive.</param>
     /// <param name="target">The path of the copy. An existing file is replaced.</param>
-    /// <param name="name">The new name, with a tag: <c>web:1.4</c>. It replaces all names.</param>
+    /// <param name="name">The new name and tag, such as <c>web:1.4</c>. Replaces all existing names.</param>
     /// <param name="cancellationToken">Cancels the copy.</param>
-    /// <returns>Completes when the copy is written.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
+    /// <returns>A task that completes when the copy has been written.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: the file is not a single-image archive.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
     {
@@ -112,7 +112,7 @@ public static class ImageArchive
             {
                 if (entry.Name == OldNames)
                 {
-                    // Only engines that do not know the manifest need this file.
+                    // Drop this legacy file. Only engines without manifest support need it.
                     return;
                 }
 

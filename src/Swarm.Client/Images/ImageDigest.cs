@@ -9,21 +9,21 @@ using System.Text.Json.Nodes;
 namespace Swarm.Client.Images;
 
 /// <summary>
-/// Computes a digest of the content of an image: the files of its layers and its settings, but no times. Add all files of the archive first. Not
+/// Computes a digest of an image's layer contents and config, ignoring timestamps. Add every archive entry before computing it. Not
 /// thread-safe.
 /// </summary>
 internal sealed class ImageDigest
 {
-    // The settings of an image are small.
+    // Image configs are small, so larger entries are treated as layers.
     private const int MaxSettingsBytes = 1024 * 1024;
 
     private readonly Dictionary<string, string> _layers = new(StringComparer.Ordinal);
     private readonly Dictionary<string, byte[]> _settings = new(StringComparer.Ordinal);
 
-    /// <summary>Adds a file of the archive.</summary>
-    /// <param name="name">The name of the file.</param>
-    /// <param name="data">Its content. It must be possible to read it again from the start.</param>
-    /// <param name="cancellationToken">Cancels the reading.</param>
+    /// <summary>Adds an archive entry.</summary>
+    /// <param name="name">The entry name.</param>
+    /// <param name="data">The entry's content. Must be seekable.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     public async Task AddAsync(string name, Stream data, CancellationToken cancellationToken)
     {
         int first = data.ReadByte();
@@ -44,15 +44,15 @@ internal sealed class ImageDigest
         }
         catch (Exception e) when (e is InvalidDataException or EndOfStreamException or FormatException)
         {
-            // A layer with another compression, or another file.
+            // Unsupported compression, or not a layer. Hash the raw bytes instead.
             data.Position = 0;
             _layers[name] = Convert.ToHexStringLower(await SHA256.HashDataAsync(data, cancellationToken));
         }
     }
 
     /// <summary>Computes the digest of an image.</summary>
-    /// <param name="image">The image, as in <c>manifest.json</c>.</param>
-    /// <returns>The digest. Null if a file is missing.</returns>
+    /// <param name="image">The image's entry in <c>manifest.json</c>.</param>
+    /// <returns>The digest, or null if a referenced file is missing.</returns>
     public string? Compute(JsonObject image)
     {
         if (!_settings.TryGetValue(image["Config"]?.ToString() ?? "", out byte[]? settings))
@@ -93,9 +93,9 @@ internal sealed class ImageDigest
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(content.ToString())));
     }
 
-    /// <summary>Gets the values of a JSON list.</summary>
-    /// <param name="list">The list. Any other value has no items.</param>
-    /// <returns>The values.</returns>
+    /// <summary>Enumerates a JSON array.</summary>
+    /// <param name="list">The array. Any other node is treated as empty.</param>
+    /// <returns>The array elements.</returns>
     public static IEnumerable<JsonNode?> GetItems(JsonNode? list) => list as JsonArray ?? Enumerable.Empty<JsonNode?>();
 
     private static async Task<string> ReadLayerAsync(Stream layer, CancellationToken cancellationToken)

@@ -10,8 +10,8 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>
-/// Brings container images to nodes without a registry, and lists and removes images there. Each method returns the result of each node. A
-/// problem of one node is part of its result, and the other nodes continue. Thread-safe.
+/// Distributes container images to nodes without using a registry, and lists and removes them. Each method returns one result per node. A
+/// failure on one node appears in its result and does not affect the others. Thread-safe.
 /// </summary>
 public class ImageOperations
 {
@@ -19,24 +19,24 @@ public class ImageOperations
 
     private readonly ApiCalls _calls;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected ImageOperations()
         : this(TestDoubles.Calls) { }
 
     internal ImageOperations(ApiCalls calls) => _calls = calls;
 
     /// <summary>
-    /// Sends an archive with images to nodes. All nodes receive it at the same time, and the slowest node limits the speed. Nothing is stored on
-    /// the managers. Nodes that join the cluster later do not have the images.
+    /// Streams an image archive to several nodes concurrently, at the pace of the slowest. Managers do not store it, so nodes that join
+    /// later do not receive the images.
     /// </summary>
     /// <param name="archive">
-    /// The archive, in the format of <c>docker save</c>. It can be compressed. If the stream can seek, it is sent again after an election.
+    /// A <c>docker save</c> archive, optionally compressed. A seekable stream is resent if an election interrupts the transfer.
     /// </param>
-    /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
-    /// <param name="sentBytes">Receives the number of bytes that the nodes have accepted so far. Default: null.</param>
-    /// <param name="cancellationToken">Cancels the call. Nodes that have not received everything discard the archive.</param>
-    /// <returns>The result of each node, with the names of its new images. Empty if the cluster has no node that runs containers.</returns>
-    /// <exception cref="SwarmException">The call was rejected or interrupted. The nodes do not have the images then.</exception>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
+    /// <param name="sentBytes">Optionally receives the number of bytes that the nodes have accepted so far.</param>
+    /// <param name="cancellationToken">Cancels the call. Nodes discard partially received archives.</param>
+    /// <returns>One result per node, listing the loaded images. Empty if no node runs containers.</returns>
+    /// <exception cref="SwarmException">The call was rejected or interrupted, and the images were not loaded.</exception>
     public virtual IAsyncEnumerable<NodeImagesResult> LoadAsync(
         Stream archive,
         IReadOnlyList<string>? nodeIds = null,
@@ -77,16 +77,16 @@ public class ImageOperations
     }
 
     /// <summary>
-    /// Sends an archive file with images to nodes. A node that already has some layers of the images does not receive them again. So after a
-    /// change of a program, only a small part of its image is sent.
+    /// Sends an image archive file to nodes, skipping layers they already have. An application change typically transfers only a small part
+    /// of the image.
     /// </summary>
-    /// <param name="path">The path of the archive, in the format of <c>docker save</c>. If it is compressed, the nodes receive all layers.</param>
-    /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
-    /// <param name="sentBytes">Receives the number of bytes that were sent so far. Default: null.</param>
-    /// <param name="cancellationToken">Cancels the call. Nodes that have not received everything discard the archive.</param>
-    /// <returns>The result of each node, as for <see cref="LoadAsync"/>.</returns>
+    /// <param name="path">The path of a <c>docker save</c> archive. A compressed archive is sent in full.</param>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
+    /// <param name="sentBytes">Optionally receives the number of bytes sent so far.</param>
+    /// <param name="cancellationToken">Cancels the call. Nodes discard partially received archives.</param>
+    /// <returns>One result per node. See <see cref="LoadAsync"/>.</returns>
     /// <exception cref="SwarmException">The file is not an archive, or the call was rejected or interrupted.</exception>
-    /// <exception cref="IOException">The file cannot be read, or the disk for temporary files is full.</exception>
+    /// <exception cref="IOException">The file cannot be read, or the temporary directory is out of space.</exception>
     public virtual IAsyncEnumerable<NodeImagesResult> LoadFileAsync(
         string path,
         IReadOnlyList<string>? nodeIds = null,
@@ -116,7 +116,7 @@ public class ImageOperations
             NodeImagesResult node in ReadAsync(() => _calls.Images.List(request, cancellationToken: cancellationToken), cancellationToken)
         )
         {
-            // A node that does not respond has no images here. Its error is the result of the transfer.
+            // Treat an unresponsive node as having no images. The transfer will report its error.
             nodes.Add((node.NodeId, layers.FindKnownFiles([.. node.Images.Select(static i => i.Layers)])));
         }
 
@@ -143,7 +143,7 @@ public class ImageOperations
 
         if (failed.Count > 0)
         {
-            // These nodes may have removed a layer in the meantime. So they receive the complete archive.
+            // These nodes may have removed a layer since it was listed, so retry with the full archive.
             await using FileStream archive = File.OpenRead(path);
             await foreach (NodeImagesResult node in LoadOnceAsync(archive, failed, total.Start(), cancellationToken))
             {
@@ -152,11 +152,11 @@ public class ImageOperations
         }
     }
 
-    /// <summary>Lists the images that no task, no service and no revision in the history of a service needs.</summary>
-    /// <param name="all">False for only the other versions of the images that services use. Default: false.</param>
-    /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
+    /// <summary>Lists images that are not referenced by any task, service or service revision.</summary>
+    /// <param name="all">True to list all unused images, or false (the default) to list only unused versions of referenced images.</param>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The images of each node. Containers outside the cluster can still use them.</returns>
+    /// <returns>The unused images on each node. Containers not managed by the cluster may still use them.</returns>
     /// <exception cref="SwarmException">A call was rejected or interrupted.</exception>
     public virtual async IAsyncEnumerable<NodeImagesResult> ListUnusedAsync(
         bool all = false,
@@ -185,11 +185,11 @@ public class ImageOperations
         }
     }
 
-    /// <summary>Lists the images of nodes.</summary>
-    /// <param name="name">The name of an image, for example <c>web:1.4</c>. A name without a tag selects all tags. Default: all images.</param>
-    /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
+    /// <summary>Lists the images on nodes.</summary>
+    /// <param name="name">An image name such as <c>web:1.4</c>, or null for all images. A name without a tag matches every tag.</param>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The images of each node.</returns>
+    /// <returns>The images on each node.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted.</exception>
     public virtual IAsyncEnumerable<NodeImagesResult> ListAsync(
         string? name = null,
@@ -210,8 +210,8 @@ public class ImageOperations
 
     /// <summary>Pulls an image on nodes, so that tasks don't have to wait for it.</summary>
     /// <param name="image">The image name, such as <c>python:3.13</c>.</param>
-    /// <param name="credentials">The registry credentials, which are not stored. Default: none.</param>
-    /// <param name="nodeIds">The node IDs. Default: all nodes that run containers.</param>
+    /// <param name="credentials">Optional registry credentials, which are not stored.</param>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
     /// <param name="cancellationToken">Cancels the wait. The nodes keep pulling.</param>
     /// <returns>One result per node. Check <see cref="NodeImagesResult.Error"/>, because a failed pull does not throw.</returns>
     /// <exception cref="SwarmException">The image name is invalid, or the call was rejected or interrupted.</exception>
@@ -243,11 +243,11 @@ public class ImageOperations
     }
 
     /// <summary>Removes an image from nodes.</summary>
-    /// <param name="name">The name or the id of the image.</param>
-    /// <param name="force">True to remove the image also if it has other names, or if a stopped container uses it.</param>
-    /// <param name="nodeIds">The ids of the nodes. Default: all nodes that run containers.</param>
+    /// <param name="name">The image name or ID.</param>
+    /// <param name="force">True to remove the image even if it has other names or is used by a stopped container.</param>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The result of each node. It has no images if the node did not have the image.</returns>
+    /// <returns>One result per node, with an empty image list if the node did not have the image.</returns>
     /// <exception cref="SwarmException">The call was rejected or interrupted.</exception>
     public virtual IAsyncEnumerable<NodeImagesResult> RemoveAsync(
         string name,
@@ -269,7 +269,7 @@ public class ImageOperations
         );
     }
 
-    // Each node has one result, also after a retry.
+    // Yields only one result per node, even across retries.
     private async IAsyncEnumerable<NodeImagesResult> RetryAsync(
         Func<IAsyncEnumerable<NodeImagesResult>> open,
         [EnumeratorCancellation] CancellationToken cancellationToken
@@ -320,7 +320,7 @@ public class ImageOperations
         }
         catch (Exception e) when (e is InvalidOperationException or RpcException)
         {
-            // The manager needs no more data: all nodes have failed, or the call was rejected. The responses contain the reason.
+            // The manager stopped reading because all nodes failed or the call was rejected. The response stream has the reason.
             cancellationToken.ThrowIfCancellationRequested();
         }
     }
@@ -328,7 +328,7 @@ public class ImageOperations
     private static Task<bool> MoveNextAsync(IAsyncStreamReader<NodeImagesResult> results, CancellationToken cancellationToken) =>
         ApiCalls.MoveNextAsync(results, cancellationToken, "this manager cannot send images to nodes");
 
-    /// <summary>Adds the bytes of several transfers.</summary>
+    /// <summary>Reports cumulative progress across several transfers.</summary>
     private sealed class TotalBytes(IProgress<long>? sentBytes) : IProgress<long>
     {
         private long _before;

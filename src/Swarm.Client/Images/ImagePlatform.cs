@@ -13,6 +13,6 @@ namespace Swarm.Client.Internal;
 /// <summary>A platform on which an image runs. Immutable.</summary>
 /// <param name="Os">The operating system, for example <c>linux</c>.</param>
 /// <param name="Architecture">The CPU architecture, for example <c>amd64</c> or <c>arm</c>.</param>
-/// <param name="Variant">The variant of the architecture, for example <c>v7</c>. Empty if there is none.</param>
+/// <param name="Variant">The architecture variant, such as <c>v7</c>, or an empty string.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ImagePlatform(string Os, string Architecture, string Variant);

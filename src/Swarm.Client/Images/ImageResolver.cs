@@ -14,8 +14,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// Asks the registry of an image for its current digest. With the digest in its spec, a service runs the same image on all nodes, also after
-/// somebody pushed another image with the same tag. Uses the API of the OCI distribution specification. Thread-safe.
+/// Resolves image tags to digests using the OCI Distribution API. A service pinned to a digest runs the same image on every node, even if
+/// the tag is later overwritten. Thread-safe.
 /// </summary>
 public sealed class ImageResolver : IDisposable
 {
@@ -35,10 +35,10 @@ public sealed class ImageResolver : IDisposable
     private readonly TimeSpan _timeout;
 
     /// <summary>Creates a resolver.</summary>
-    /// <param name="timeout">The maximum time for one image. Must be greater than zero. Default: 10 s.</param>
-    /// <param name="handler">Sends the requests. The resolver disposes it. Default: HTTP with the proxy of the system.</param>
-    /// <param name="time">The clock for the timeout. Default: the system clock.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The timeout is not greater than zero.</exception>
+    /// <param name="timeout">The timeout per image, which must be positive. The default is 10 seconds.</param>
+    /// <param name="handler">The HTTP handler, which the resolver disposes. The default handler uses the system proxy.</param>
+    /// <param name="time">The time provider for the timeout. Defaults to the system clock.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The timeout is zero or negative.</exception>
     public ImageResolver(TimeSpan? timeout = null, HttpMessageHandler? handler = null, TimeProvider? time = null)
     {
         _timeout = timeout ?? TimeSpan.FromSeconds(10);
@@ -53,15 +53,14 @@ public sealed class ImageResolver : IDisposable
 
     /// <summary>Gets the digest of an image.</summary>
     /// <param name="image">
-    /// The image, for example <c>nginx:alpine</c>. If it contains a digest, or starts with <c>localhost/</c>, the result is the
-    /// same image.
+    /// The image, such as <c>nginx:alpine</c>. It is returned unchanged if it already has a digest or starts with <c>localhost/</c>.
     /// </param>
-    /// <param name="credentials">The credentials for the registry. Default: none.</param>
+    /// <param name="credentials">The registry credentials, if any.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
     /// <returns>The image with its digest.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the image is not valid. NotFound: the registry does not have it, or the credentials do not allow it. Unavailable: the
-    /// registry did not respond.
+    /// InvalidArgument: the image reference is invalid. NotFound: the image does not exist, or access was denied. Unavailable: the registry
+    /// did not respond.
     /// </exception>
     public async Task<ResolvedImage> ResolveAsync(
         string image,
@@ -79,7 +78,7 @@ public sealed class ImageResolver : IDisposable
         ImageManifest manifest = await ReadAsync(image, name, credentials, readsConfig: false, cancellationToken);
         string tagged = image.EndsWith(":" + name.Tag, StringComparison.Ordinal) ? image : $"{image}:{name.Tag}";
 
-        // The variants of ARM have too many names to compare them.
+        // ARM variants go by too many names to match reliably, so leave the architecture unconstrained.
         IEnumerable<Platform> platforms = manifest.Platforms.Select(static p => new Platform
         {
             Os = p.Os,
@@ -88,12 +87,12 @@ public sealed class ImageResolver : IDisposable
         return new ResolvedImage($"{tagged}@{manifest.Digest}", [.. platforms]);
     }
 
-    /// <summary>Gets the manifest of an image: its digest and all its platforms.</summary>
-    /// <param name="image">The image, for example <c>nginx:alpine</c>, also with a digest.</param>
-    /// <param name="credentials">The credentials for the registry. Default: none.</param>
+    /// <summary>Gets an image's manifest, including its digest and platforms.</summary>
+    /// <param name="image">The image, such as <c>nginx:alpine</c>, optionally with a digest.</param>
+    /// <param name="credentials">The registry credentials, if any.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
-    /// <exception cref="SwarmException">The errors of <see cref="ResolveAsync"/>.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="SwarmException">See <see cref="ResolveAsync"/>.</exception>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<ImageManifest> InspectAsync(
         string image,
@@ -185,7 +184,7 @@ public sealed class ImageResolver : IDisposable
         }
     }
 
-    // The manifest of an image for one platform does not contain the platform. The configuration of the image does.
+    // A single-platform manifest does not name its platform, so read it from the image config.
     private async Task<IReadOnlyList<ImagePlatform>> ReadConfigAsync(
         ImageReference name,
         JsonElement manifest,
@@ -256,8 +255,8 @@ public sealed class ImageResolver : IDisposable
     }
 }
 
-/// <summary>Uses the proxy of the system, but never for registries on this machine. Docker does the same.</summary>
-/// <param name="system">The proxy of the system.</param>
+/// <summary>Uses the system proxy but, like Docker, bypasses it for loopback registries.</summary>
+/// <param name="system">The system proxy.</param>
 internal sealed class RegistryProxy(IWebProxy system) : IWebProxy
 {
     /// <inheritdoc/>

@@ -7,17 +7,17 @@ using Swarm.Core;
 
 namespace Swarm.Client.Images;
 
-/// <summary>Gets permission to read an image, with the token protocol of the Docker registry or with a password.</summary>
+/// <summary>Authenticates to a Docker registry using a bearer token or basic authentication.</summary>
 internal static partial class RegistryLogin
 {
-    /// <summary>Gets the header for a new request after a registry rejected the first request.</summary>
-    /// <param name="client">Sends the request for a token.</param>
-    /// <param name="rejection">The response of the registry. It describes the login.</param>
-    /// <param name="credentials">The credentials. Null for an anonymous token.</param>
+    /// <summary>Builds the Authorization header that answers a registry's challenge.</summary>
+    /// <param name="client">The client used to request a token.</param>
+    /// <param name="rejection">The registry's 401 response, which contains the challenge.</param>
+    /// <param name="credentials">The credentials, or null to request an anonymous token.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The header. Null if the registry needs credentials, or rejects them.</returns>
-    /// <exception cref="HttpRequestException">The server of the tokens did not respond.</exception>
-    /// <exception cref="JsonException">The response contains no JSON.</exception>
+    /// <returns>The header, or null if required credentials are missing or rejected.</returns>
+    /// <exception cref="HttpRequestException">The token server did not respond.</exception>
+    /// <exception cref="JsonException">The response is not valid JSON.</exception>
     public static async Task<AuthenticationHeaderValue?> GetAsync(
         HttpClient client,
         HttpResponseMessage rejection,

@@ -4,12 +4,14 @@ using Swarm.Api;
 namespace Swarm.Client;
 
 /// <summary>An image with the digest that a registry returned for it. Immutable.</summary>
-/// <param name="Reference">The image with its digest, for example <c>nginx:alpine@sha256:…</c>. All nodes pull the same content.</param>
-/// <param name="Platforms">The platforms of the image. Empty if the registry does not list them.</param>
+/// <param name="Reference">
+/// The digest-pinned reference, such as <c>nginx:alpine@sha256:…</c>, which ensures that all nodes pull the same content.
+/// </param>
+/// <param name="Platforms">The supported platforms, or an empty list if the registry does not report them.</param>
 public sealed record ResolvedImage(string Reference, IReadOnlyList<Platform> Platforms)
 {
-    /// <summary>Sets the image of a service. Its tasks then run only on nodes with a platform of the image.</summary>
-    /// <param name="spec">The spec of a service that runs containers. It is changed.</param>
+    /// <summary>Sets a service's image and restricts its tasks to the platforms that the image supports.</summary>
+    /// <param name="spec">The container service spec to modify.</param>
     /// <exception cref="ArgumentException">The service does not run containers.</exception>
     public void ApplyTo(ServiceSpec spec)
     {

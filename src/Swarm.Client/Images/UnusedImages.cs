@@ -4,8 +4,8 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Decides which images of a node no service needs. Immutable.</summary>
-/// <param name="needed">The images of all tasks, services and revisions.</param>
+/// <summary>Identifies the images on a node that no service needs. Immutable.</summary>
+/// <param name="needed">The images referenced by any task, service or revision.</param>
 internal sealed class UnusedImages(IEnumerable<string> needed)
 {
     private const string IdPrefix = "sha256:";
@@ -14,8 +14,8 @@ internal sealed class UnusedImages(IEnumerable<string> needed)
 
     private IEnumerable<ImageReference> References => Parse(_texts);
 
-    /// <summary>Gets whether nothing needs an image.</summary>
-    /// <param name="all">False to accept only other versions of the needed images.</param>
+    /// <summary>Determines whether an image is unused.</summary>
+    /// <param name="all">False to match only unused versions of referenced images.</param>
     public bool Contains(NodeImage image, bool all)
     {
         ImageReference[] names = [.. Parse(image.Names.Concat(image.Digests))];

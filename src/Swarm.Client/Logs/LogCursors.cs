@@ -6,33 +6,31 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>
-/// Remembers how far a reader has read each stream of each task, and drops the lines that a later subscription sends again. A deterministic
-/// state machine, not thread-safe.
+/// Tracks a reader's position in each task's log streams, and drops duplicate lines after resubscribing. Deterministic. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A subscription has only one start time for all tasks, and any task can be behind the others. So a later subscription starts early
-/// enough for all of them.
+/// A subscription has a single start time for all tasks, so a resumed one must start at the task that is furthest behind.
 /// </remarks>
-/// <param name="options">The options of the reader.</param>
-/// <param name="start">The time of the first subscription.</param>
+/// <param name="options">The original subscription options.</param>
+/// <param name="start">When the first subscription started.</param>
 internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset start)
 {
     private const int MaxCursors = 100_000;
 
-    // After this time, all nodes have sent the last lines that their tasks had at the start.
+    // All nodes are assumed to have sent their initial tail within this time.
     private static readonly TimeSpan TailTime = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<(string TaskId, LogStream Stream), Cursor> _cursors = [];
     private readonly int? _tail = options.GetLastLines();
 
-    // Lines before this time are not part of the tail, unless their task has already sent earlier lines.
+    // Lines older than this fall outside the requested tail, unless their task has already sent earlier lines.
     private DateTimeOffset _newSince = DateTimeOffset.MinValue;
 
-    /// <summary>Checks whether tasks without lines may not have sent their tail yet.</summary>
+    /// <summary>Checks whether some tasks may not have sent their initial tail yet.</summary>
     public bool MayMissTail(DateTimeOffset now) => _tail > 0 && now - start < TailTime;
 
-    /// <summary>Prepares a subscription that requests only the tail again.</summary>
-    /// <returns>The function that replaces <see cref="Accept"/> for this subscription.</returns>
+    /// <summary>Prepares to request the tail again for tasks that have not sent any lines.</summary>
+    /// <returns>The filter to use instead of <see cref="Accept"/> for that subscription.</returns>
     public Func<LogMessage, bool> ResumeTail()
     {
         HashSet<string> known = [.. _cursors.Keys.Select(static key => key.TaskId)];
@@ -40,7 +38,7 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
         return line => !IsNotice(line) && !known.Contains(line.Context.TaskId) && TimeOf(line) < start && Accept(line);
     }
 
-    /// <summary>Prepares a subscription that contains all missing lines, and returns its options.</summary>
+    /// <summary>Prepares to resubscribe, and returns options that cover all missed lines.</summary>
     public LogSubscriptionOptions Resume()
     {
         DateTimeOffset since = start;
@@ -59,8 +57,8 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
         return options.WithTail(0).WithSince(options.Since.ToTime() > since ? options.Since : Timestamp.FromDateTimeOffset(since));
     }
 
-    /// <summary>Processes a line.</summary>
-    /// <returns>False if the reader already has the line, or has not requested it.</returns>
+    /// <summary>Advances the cursor for a line and decides whether to deliver it.</summary>
+    /// <returns>False if the line is a duplicate or was not requested.</returns>
     public bool Accept(LogMessage line)
     {
         if (IsNotice(line))
@@ -86,7 +84,7 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
         return cursor.Accept(time, line.Data.GetHashCode());
     }
 
-    // The manager writes these lines itself.
+    // Notices come from the manager rather than from a task.
     private static bool IsNotice(LogMessage line) => line.Context is not { TaskId.Length: > 0, NodeId.Length: > 0 };
 
     private static DateTimeOffset TimeOf(LogMessage line) => line.Timestamp.ToTime() ?? DateTimeOffset.UnixEpoch;
@@ -102,7 +100,7 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
         }
     }
 
-    // Lines can have the same time, and a clock can go back. So a position is the latest time, and the lines since its first line.
+    // Timestamps can repeat or go backward, so a position is the highest timestamp plus the number of lines since it first appeared.
     private sealed class Cursor
     {
         private long _count;
@@ -110,7 +108,7 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
 
         public DateTimeOffset Latest { get; private set; }
 
-        // The number of these lines that the current subscription has sent again. Null after it has reached the position.
+        // How many of the counted lines the current subscription has replayed, or null once it has caught up.
         public long? Repeated { get; set; }
 
         public bool Accept(DateTimeOffset time, int hash)
@@ -131,7 +129,7 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
 
             if (repeated > 0 || time == Latest)
             {
-                // A tail can start between two lines with the same time. Then the count is too low, so the text must match, too.
+                // A tail can start between lines that share a timestamp, leaving the count too low, so the content must match too.
                 Repeated = repeated + 1 >= _count && hash == _lastHash ? null : repeated + 1;
             }
 

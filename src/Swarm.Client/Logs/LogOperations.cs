@@ -15,27 +15,27 @@ public class LogOperations
 
     private readonly ApiCalls _calls;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected LogOperations()
         : this(TestDoubles.Calls) { }
 
     internal LogOperations(ApiCalls calls) => _calls = calls;
 
     /// <summary>
-    /// Reads log lines as nodes send them. The stream ends after the last line. With the option <c>follow</c>, it continues until all
-    /// selected tasks have ended and no other task will follow. After an election, it continues without a lost or repeated line.
+    /// Streams log lines as nodes send them, completing after the last existing line. With <c>follow</c>, continues until all selected
+    /// tasks have stopped and no more are expected. Resumes after a leader change without losing or duplicating lines.
     /// </summary>
-    /// <param name="selector">The ids of the services, tasks or nodes.</param>
+    /// <param name="selector">The services, tasks or nodes to read, by ID.</param>
     /// <param name="options">
-    /// The streams, follow, tail and since. <c>Tail = 100</c> selects the last 100 lines of each task, and <c>WithLastLines(0)</c> only
-    /// new lines. Default: all existing lines of both streams.
+    /// Selects the lines to read. <c>Tail = 100</c> selects each task's last 100 lines, and <c>WithLastLines(0)</c> only new lines. The
+    /// default is all existing lines from both streams.
     /// </param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>
     /// One message per line, or several for a very long line. Concatenating the messages of a task's stream gives exactly what it wrote,
     /// except that a notice replaces any dropped output. Lines from different tasks are interleaved in order of arrival.
     /// </returns>
-    /// <exception cref="SwarmException">The subscription was rejected, or no leader was reachable for too long.</exception>
+    /// <exception cref="SwarmException">The subscription was rejected, or the leader was unreachable for too long.</exception>
     public virtual async IAsyncEnumerable<LogMessage> ReadAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,
@@ -51,9 +51,9 @@ public class LogOperations
         }
     }
 
-    /// <summary>Reads log lines like <see cref="ReadAsync"/>, but returns the lines that arrived together as one list.</summary>
+    /// <summary>Like <see cref="ReadAsync"/>, but batches lines that arrive together.</summary>
     /// <inheritdoc cref="ReadAsync"/>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual IAsyncEnumerable<IReadOnlyList<LogMessage>> ReadBatchesAsync(
         LogSelector selector,
@@ -63,7 +63,7 @@ public class LogOperations
     {
         options ??= new LogSubscriptionOptions();
 
-        // In SwarmKit's API, a positive number skips the first lines.
+        // In the SwarmKit API, a positive tail skips lines from the start, so convert it.
         LogSubscriptionOptions requested = options.Tail > 0 ? options.WithLastLines(options.Tail) : options;
         LogCursors? cursors = null;
         return new CallRetry(_calls.Time).ReadAsync(Open, cancellationToken);
@@ -106,14 +106,14 @@ public class LogOperations
     }
 
     /// <summary>
-    /// Reads log lines like <see cref="ReadAsync"/>, but sorts the lines of several tasks by time. Only logs of more than about 64 MiB can have
-    /// lines in a wrong order. With the option <c>follow</c>, the lines are not sorted, because they cannot wait for the end.
+    /// Like <see cref="ReadAsync"/>, but sorts lines across tasks by timestamp. Logs larger than about 64 MiB may be only partially sorted.
+    /// With <c>follow</c>, lines are not sorted, because sorting must wait for the stream to complete.
     /// </summary>
-    /// <param name="selector">The ids of the services, tasks or nodes.</param>
-    /// <param name="options">The streams, follow, tail and since, as for <see cref="ReadAsync"/>.</param>
+    /// <param name="selector">The services, tasks or nodes to read, by ID.</param>
+    /// <param name="options">Selects the lines to read. See <see cref="ReadAsync"/>.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>The log lines.</returns>
-    /// <exception cref="SwarmException">The subscription was rejected, or no leader was reachable for too long.</exception>
+    /// <exception cref="SwarmException">The subscription was rejected, or the leader was unreachable for too long.</exception>
     public virtual IAsyncEnumerable<LogMessage> ReadSortedAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,

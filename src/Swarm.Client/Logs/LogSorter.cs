@@ -7,13 +7,12 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>
-/// Sorts the lines of several tasks by time. Each node sends the lines of its tasks when it can, so they arrive in any order. Lines wait in
-/// memory until the stream ends. If they need too much memory, the oldest line continues first: only very long logs can then have lines in a
-/// wrong order.
+/// Sorts log lines from several tasks by timestamp. Nodes send lines independently, so they are buffered until the stream completes. If the
+/// buffer fills up, the oldest lines are emitted early, which can leave very large logs partly out of order.
 /// </summary>
 internal sealed class LogSorter
 {
-    // The memory of an object and its text in addition to the content of a line.
+    // The estimated memory overhead per line, on top of its content.
     private const int BytesPerLine = 300;
 
     private readonly PriorityQueue<LogMessage, (long Seconds, int Nanos, long Number)> _waiting = new();
@@ -21,11 +20,11 @@ internal sealed class LogSorter
     private long _number;
     private long _bytes;
 
-    /// <summary>Sorts the lines of a stream that ends.</summary>
-    /// <param name="messages">The lines. The lines of one task must be in order.</param>
-    /// <param name="maxBytes">The maximum memory for waiting lines.</param>
-    /// <returns>The lines, ordered by time. A message of the manager does not wait.</returns>
-    /// <exception cref="SwarmException">The stream ended with an error. All lines before it were returned.</exception>
+    /// <summary>Sorts a finite stream of lines.</summary>
+    /// <param name="messages">The lines, which must already be in order within each task.</param>
+    /// <param name="maxBytes">The buffer size limit.</param>
+    /// <returns>The lines in timestamp order. Manager notices are passed through immediately.</returns>
+    /// <exception cref="SwarmException">The source stream failed. Thrown after all buffered lines have been returned.</exception>
     public static async IAsyncEnumerable<LogMessage> SortAsync(IAsyncEnumerable<LogMessage> messages, long maxBytes)
     {
         var sorter = new LogSorter();
@@ -69,7 +68,7 @@ internal sealed class LogSorter
 
     private static long SizeOf(LogMessage message) => message.Data.Length + BytesPerLine;
 
-    // The clock of a node can go back. The lines of a task still keep their order.
+    // Clamp the sort key so that a task's lines stay in order even if its node's clock goes backward.
     private void Add(LogMessage message)
     {
         Timestamp time = message.Timestamp ?? new Timestamp();

@@ -8,10 +8,10 @@ using Filters = Swarm.Api.ListNetworksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes networks. Thread-safe.</summary>
+/// <summary>Manages networks. Thread-safe.</summary>
 public class NetworkOperations : ObjectOperations<Network, Filters>
 {
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
     protected NetworkOperations()
         : this(TestDoubles.Calls) { }
 
@@ -19,9 +19,9 @@ public class NetworkOperations : ObjectOperations<Network, Filters>
         : base(calls, ObjectKind.Network) { }
 
     /// <summary>Creates a network.</summary>
-    /// <param name="spec">The spec of the network, for example from <see cref="Swarm.Core.NetworkBuilder.Overlay"/>.</param>
-    /// <param name="cancellationToken">Cancels the call. The network can still be created.</param>
-    /// <returns>The network as stored.</returns>
+    /// <param name="spec">The network spec, for example from <see cref="Swarm.Core.NetworkBuilder.Overlay"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The network may still be created.</param>
+    /// <returns>The created network.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
     public virtual async Task<Network> CreateAsync(NetworkSpec spec, CancellationToken cancellationToken = default) =>
         (
@@ -29,22 +29,20 @@ public class NetworkOperations : ObjectOperations<Network, Filters>
         ).Network;
 
     /// <summary>Removes a network.</summary>
-    /// <param name="id">The id of the network.</param>
+    /// <param name="id">The network ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the network is removed.</returns>
+    /// <returns>A task that completes when the network has been removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist or is in use, or the call failed.</exception>
     public virtual Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken));
 
-    /// <summary>
-    /// Watches networks. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
-    /// </summary>
-    /// <param name="network">The id or name of the only network to watch. Default: all networks.</param>
-    /// <param name="namePrefix">The first characters of the names. Default: all names.</param>
-    /// <param name="options">The options. Default: all default values, which first report all existing networks.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The network does not exist, or no manager was reachable for too long.</exception>
+    /// <summary>Watches networks. Resumes after a disconnect or leader change without missing or duplicating changes.</summary>
+    /// <param name="network">The ID or name of the network to watch, or null for all networks.</param>
+    /// <param name="namePrefix">An optional name prefix to filter by.</param>
+    /// <param name="options">The watch options. By default, existing networks are reported first.</param>
+    /// <param name="cancellationToken">Stops the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The network does not exist, or the managers were unreachable for too long.</exception>
     public virtual IAsyncEnumerable<ObjectChange<Network>> WatchAsync(
         string? network = null,
         string? namePrefix = null,

@@ -8,25 +8,22 @@ using Filters = Swarm.Api.ListNodesRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes the nodes of the cluster. Thread-safe.</summary>
+/// <summary>Reads and manages cluster nodes. Thread-safe.</summary>
 public class NodeOperations : ObjectOperations<Node, Filters>
 {
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected NodeOperations()
         : this(TestDoubles.Calls) { }
 
     internal NodeOperations(ApiCalls calls)
         : base(calls, ObjectKind.Node) { }
 
-    /// <summary>
-    /// Changes the spec of a node. If another client changes the node at the same time, the method reads it again and retries, up to 20
-    /// times in total.
-    /// </summary>
-    /// <param name="id">The id of the node.</param>
-    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <summary>Updates a node's spec. If a concurrent update conflicts, rereads the node and retries, for up to 20 attempts.</summary>
+    /// <param name="id">The node ID.</param>
+    /// <param name="change">A callback that modifies the spec in place. It may be called more than once.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The node as stored.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
+    /// <returns>The updated node.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The new spec is invalid, or the call failed.</exception>
     public virtual Task<Node> UpdateAsync(string id, Action<NodeSpec> change, CancellationToken cancellationToken = default) =>
         ChangeAsync(
             id,
@@ -46,22 +43,20 @@ public class NodeOperations : ObjectOperations<Node, Filters>
         );
 
     /// <summary>Removes a node. Its tasks become ORPHANED, and their services replace them.</summary>
-    /// <param name="id">The id of the node.</param>
-    /// <param name="force">True to remove a node that is READY.</param>
+    /// <param name="id">The node ID.</param>
+    /// <param name="force">Whether to remove the node even if it is READY.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the node is removed.</returns>
+    /// <returns>A task that completes when the node is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The node is a manager, is READY or does not exist, or the call failed.</exception>
     public virtual Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveNodeAsync(new RemoveNodeRequest { NodeId = id, Force = force }, cancellationToken: cancellationToken));
 
-    /// <summary>
-    /// Watches nodes. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
-    /// </summary>
-    /// <param name="node">The id or name of the only node to watch. Default: all nodes.</param>
-    /// <param name="options">The options. Default: all default values, which first report all existing nodes.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The node does not exist, or no manager was reachable for too long.</exception>
+    /// <summary>Watches nodes. The watch resumes after a lost connection or leader change without missing or duplicating changes.</summary>
+    /// <param name="node">The ID or name of a single node to watch. Default: all nodes.</param>
+    /// <param name="options">The watch options. By default, existing nodes are reported first.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The node does not exist, or the managers were unreachable for too long.</exception>
     public virtual IAsyncEnumerable<ObjectChange<Node>> WatchAsync(
         string? node = null,
         ObjectWatchOptions? options = null,

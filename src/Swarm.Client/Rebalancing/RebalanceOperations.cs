@@ -8,8 +8,8 @@ using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 namespace Swarm.Client;
 
 /// <summary>
-/// Moves running tasks from nodes with many tasks to nodes with few tasks, for example after a node was added. Nothing moves without a
-/// request. Thread-safe.
+/// Moves running tasks from busy nodes to nodes with fewer tasks, for example after a node joins. Rebalancing happens only on request.
+/// Thread-safe.
 /// </summary>
 public class RebalanceOperations
 {
@@ -19,7 +19,7 @@ public class RebalanceOperations
     private readonly ApiCalls _calls;
     private readonly ServiceOperations _services;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected RebalanceOperations()
         : this(TestDoubles.Calls, new ServiceOperations(TestDoubles.Calls, new TaskOperations(TestDoubles.Calls))) { }
 
@@ -29,12 +29,12 @@ public class RebalanceOperations
         _services = services;
     }
 
-    /// <summary>Calculates which tasks to move, and what this improves. Moves nothing.</summary>
-    /// <param name="services">The ids or names of the services whose tasks may move. Default: all services.</param>
+    /// <summary>Computes a rebalancing plan and its expected effect, without moving any tasks.</summary>
+    /// <param name="services">The IDs or names of the services to rebalance. Default: all services.</param>
     /// <param name="maxMoves">The maximum number of moves, from 1 to 1,000. Default: 100.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The moves, the number of tasks on each node before and after them, and the services whose tasks do not move.</returns>
-    /// <exception cref="SwarmException">A service does not exist, the leader does not support this, or a call failed.</exception>
+    /// <returns>The planned moves, each node's task count before and after, and the services that were skipped.</returns>
+    /// <exception cref="SwarmException">A service does not exist, the leader does not support rebalancing, or a call failed.</exception>
     public virtual async Task<RebalancePlan> GetPlanAsync(
         IEnumerable<string>? services = null,
         int maxMoves = 100,
@@ -52,16 +52,16 @@ public class RebalanceOperations
     }
 
     /// <summary>
-    /// Starts the moves of a plan. Each move first starts the new task, and stops the old task when the new task runs. If a new task fails,
-    /// no more moves start.
+    /// Starts executing a plan. Each move starts a replacement task and stops the old task once the replacement is running. If a
+    /// replacement fails, no further moves start.
     /// </summary>
     /// <param name="maxParallel">
-    /// The maximum number of moves in progress at the same time, from 1 to 100. A service never has more than one. Default: 1.
+    /// The maximum number of concurrent moves, from 1 to 100. Each service moves only one task at a time. Default: 1.
     /// </param>
-    /// <param name="cancellationToken">Cancels the call. The moves can still start.</param>
-    /// <returns>The progress. Use <see cref="WaitAsync"/> to wait for the end.</returns>
+    /// <param name="cancellationToken">Cancels the call. Rebalancing may still start.</param>
+    /// <returns>The current status. Use <see cref="WaitAsync"/> to wait for completion.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: earlier moves have not ended. InvalidArgument: the plan has no moves. Other codes: the call failed.
+    /// An earlier rebalance is still in progress (FailedPrecondition), the plan has no moves (InvalidArgument), or the call failed.
     /// </exception>
     public virtual Task<RebalanceStatus> StartAsync(RebalancePlan plan, int maxParallel = 1, CancellationToken cancellationToken = default)
     {
@@ -71,25 +71,25 @@ public class RebalanceOperations
         return CallAsync(_calls.Rebalancing.StartAsync(request, cancellationToken: cancellationToken));
     }
 
-    /// <summary>Gets the progress of the last request.</summary>
+    /// <summary>Gets the status of the most recent rebalance.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The progress. Its state is <c>None</c> if there was no request.</returns>
-    /// <exception cref="SwarmException">The leader does not support this, or the call failed.</exception>
+    /// <returns>The status, whose state is <c>None</c> if no rebalance has been requested.</returns>
+    /// <exception cref="SwarmException">The leader does not support rebalancing, or the call failed.</exception>
     public virtual Task<RebalanceStatus> GetStatusAsync(CancellationToken cancellationToken = default) =>
         CallAsync(_calls.Rebalancing.GetStatusAsync(new GetRebalanceStatusRequest(), cancellationToken: cancellationToken));
 
-    /// <summary>Prevents that more moves start. Moves in progress continue.</summary>
+    /// <summary>Prevents further moves from starting. Moves already in progress continue.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The progress.</returns>
-    /// <exception cref="SwarmException">The leader does not support this, or the call failed.</exception>
+    /// <returns>The current status.</returns>
+    /// <exception cref="SwarmException">The leader does not support rebalancing, or the call failed.</exception>
     public virtual Task<RebalanceStatus> StopAsync(CancellationToken cancellationToken = default) =>
         CallAsync(_calls.Rebalancing.StopAsync(new StopRebalanceRequest(), cancellationToken: cancellationToken));
 
-    /// <summary>Waits until all moves have ended.</summary>
-    /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
+    /// <summary>Waits for all moves to finish.</summary>
+    /// <param name="progress">Receives each status change. <c>Report</c> is called synchronously.</param>
     /// <param name="cancellationToken">Cancels the wait. The moves continue.</param>
-    /// <returns>The progress at the end.</returns>
-    /// <exception cref="SwarmException">The leader does not support this, or a call failed.</exception>
+    /// <returns>The final status.</returns>
+    /// <exception cref="SwarmException">The leader does not support rebalancing, or a call failed.</exception>
     public virtual async Task<RebalanceStatus> WaitAsync(
         IProgress<RebalanceStatus>? progress = null,
         CancellationToken cancellationToken = default

@@ -56,7 +56,7 @@ public partial class Sandbox
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>A task that completes when the whole file has been copied.</returns>
     /// <exception cref="SwarmException">
-    /// The path does not exist (NotFound) or is not a regular file (InvalidArgument), or the transfer broke off (Unavailable).
+    /// The path does not exist (NotFound) or is not a regular file (InvalidArgument), or the transfer was interrupted (Unavailable).
     /// </exception>
     public virtual async Task DownloadAsync(string path, Stream destination, CancellationToken cancellationToken = default)
     {
@@ -77,7 +77,7 @@ public partial class Sandbox
     /// <param name="path">An absolute path, or one relative to the working directory.</param>
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>The item at <paramref name="path"/>, and then its descendants.</returns>
-    /// <exception cref="SwarmException">The path does not exist (NotFound), or the transfer broke off (Unavailable).</exception>
+    /// <exception cref="SwarmException">The path does not exist (NotFound), or the transfer was interrupted (Unavailable).</exception>
     public virtual async IAsyncEnumerable<TaskFile> ReadFilesAsync(
         string path,
         [EnumeratorCancellation] CancellationToken cancellationToken = default

@@ -63,7 +63,7 @@ public partial class Sandbox
 
     /// <summary>Updates <see cref="State"/> and <see cref="Info"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A task that completes when they are current.</returns>
+    /// <returns>A task that completes when both properties are up to date.</returns>
     public virtual Task RefreshAsync(CancellationToken cancellationToken = default) => Session.RefreshAsync(0, cancellationToken);
 
     /// <summary>Waits until the sandbox is running and has passed its readiness check.</summary>
@@ -112,7 +112,8 @@ public partial class Sandbox
             hasStarted = true;
             await Session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
 
-            // A node that returns too late is told to stop the sandbox. Only the managers know that this is a loss.
+            // A node that reconnects too late is told to stop the sandbox and reports a cancellation. Only the managers know it was
+            // declared lost.
             if (output.ToResult().Outcome == RunOutcome.Canceled && await Session.TryRefreshAsync(cancellationToken))
             {
                 Session.ThrowIfGone();

@@ -240,13 +240,13 @@ public sealed class SandboxBuilder
     }
 
     /// <summary>Sets how long to wait for a node that has room and can enforce the restrictions. Default: 1 minute.</summary>
-    /// <param name="timeout">The time from the creation.</param>
+    /// <param name="timeout">The timeout, measured from creation.</param>
     /// <returns>A new builder.</returns>
     [Pure]
     public SandboxBuilder PlacementTimeout(TimeSpan timeout) => With(next => next._placementTimeout = CheckDuration(timeout));
 
     /// <summary>Sets how long the image pull, the input transfer and the readiness check may take in total. Default: 10 minutes.</summary>
-    /// <param name="timeout">The time from the placement.</param>
+    /// <param name="timeout">The timeout, measured from placement on a node.</param>
     /// <returns>A new builder.</returns>
     [Pure]
     public SandboxBuilder StartTimeout(TimeSpan timeout) => With(next => next._startTimeout = CheckDuration(timeout));
@@ -328,7 +328,7 @@ public sealed class SandboxBuilder
             LostAfter = _lostAfter.ToDuration(),
         };
 
-        // A run is held even without input, so that it never starts after its caller has given up.
+        // Hold a run until the caller starts it, even if it has no input, so that it never starts after the caller has given up.
         if (isRun || Inputs.Sources.Count > 0)
         {
             spec.Labels[TaskSettings.HoldLabel] = "true";

@@ -26,12 +26,14 @@ public class SandboxOperations
         _client = client;
     }
 
-    /// <summary>Gets the sandbox with an ID, creating it if necessary, and waits until it is ready.</summary>
+    /// <summary>Gets or creates the sandbox with the specified ID, and waits until it is ready.</summary>
     /// <param name="id">From 1 to 256 characters, without control characters.</param>
     /// <param name="sandbox">What to run. An existing sandbox keeps its own labels and lifetime.</param>
     /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
     /// <returns>The ready sandbox.</returns>
-    /// <exception cref="SandboxStoppedException">It has exited or is lost. Or it failed to start, and the next call tries again.</exception>
+    /// <exception cref="SandboxStoppedException">
+    /// The sandbox exited, was lost or failed to start. After a failed start, the next call tries again.
+    /// </exception>
     /// <exception cref="SwarmException">The spec is invalid, or the ID is in use with a different spec (AlreadyExists).</exception>
     public virtual async Task<Sandbox> GetOrCreateAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken = default)
     {
@@ -41,12 +43,16 @@ public class SandboxOperations
         return await OpenAsync(new CreateSandboxRequest { Id = id, Spec = spec }, sandbox.Inputs, cancellationToken);
     }
 
-    /// <summary>Gets the sandbox with an ID, claiming it from a warm pool if necessary. An empty pool causes a cold start.</summary>
+    /// <summary>
+    /// Gets the sandbox with the specified ID, claiming it from a warm pool if necessary. An empty pool causes a cold start.
+    /// </summary>
     /// <param name="pool">The pool's name.</param>
     /// <param name="id">From 1 to 256 characters, without control characters.</param>
     /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
     /// <returns>The ready sandbox, which no other ID has used.</returns>
-    /// <exception cref="SandboxStoppedException">It has exited or is lost. Or it failed to start, and the next call tries again.</exception>
+    /// <exception cref="SandboxStoppedException">
+    /// The sandbox exited, was lost or failed to start. After a failed start, the next call tries again.
+    /// </exception>
     /// <exception cref="SwarmException">There is no such pool (NotFound), or the ID is in use elsewhere (AlreadyExists).</exception>
     public virtual Task<Sandbox> ClaimAsync(string pool, string id, CancellationToken cancellationToken = default)
     {
@@ -105,7 +111,7 @@ public class SandboxOperations
     /// <summary>Kills a sandbox or a run, deletes its files and frees its ID.</summary>
     /// <param name="id">The exact ID.</param>
     /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
-    /// <returns>Whether it existed. The node cleans up in the background.</returns>
+    /// <returns>Whether the sandbox or run existed. The node cleans up in the background.</returns>
     public virtual async Task<bool> RemoveAsync(string id, CancellationToken cancellationToken = default) =>
         (await CallAsync(_calls.Sandboxes.RemoveSandboxAsync(new() { Id = id }, cancellationToken: cancellationToken))).Existed;
 
@@ -141,7 +147,7 @@ public class SandboxOperations
     /// <summary>Removes a warm pool and its unclaimed instances.</summary>
     /// <param name="name">The pool's name.</param>
     /// <param name="cancellationToken">Cancels the call. The removal may still be committed.</param>
-    /// <returns>Whether it existed.</returns>
+    /// <returns>Whether the pool existed.</returns>
     public virtual async Task<bool> RemovePoolAsync(string name, CancellationToken cancellationToken = default) =>
         (await CallAsync(_calls.Sandboxes.RemovePoolAsync(new() { Name = name }, cancellationToken: cancellationToken))).Existed;
 
@@ -263,13 +269,14 @@ public class SandboxOperations
         }
         catch (SandboxStoppedException e) when (e.Outcome == RunOutcome.FailedToStart)
         {
-            // Nobody has used it, so nothing is lost, and a brief shortage of room must not lock its user out.
+            // The sandbox was never used, so it is safe to remove. Freeing its ID lets the caller retry after a temporary capacity
+            // shortage.
             await session.BestEffortAsync(session.RemoveAsync);
             throw;
         }
     }
 
-    // Only the response names the run, so a canceled caller waits briefly for it in order to remove the run.
+    // Only the response identifies the run, so wait briefly for it after cancellation. Otherwise the run could not be removed.
     private async Task<SandboxSession> CreateWithoutIdAsync(SandboxSpec spec, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();

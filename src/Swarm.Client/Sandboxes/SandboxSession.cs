@@ -48,7 +48,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     public Task RemoveAsync(CancellationToken cancellationToken) =>
         ApiCalls.CallAsync(calls.Sandboxes.RemoveSandboxAsync(_reference, cancellationToken: cancellationToken));
 
-    /// <summary>Runs a step whose failure must not hide the caller's result. The cluster's own deadlines back it up.</summary>
+    /// <summary>Runs a step whose failure must not mask the caller's result. The cluster's deadlines are the fallback.</summary>
     public async Task BestEffortAsync(Func<CancellationToken, Task> step)
     {
         using var timeout = new CancellationTokenSource(BestEffortTimeout, calls.Time);
@@ -155,7 +155,9 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
     }
 
-    /// <summary>Gives the node's report of an exit time to reach the managers. Other changes, such as its return, can come first.</summary>
+    /// <summary>
+    /// Waits for the node's exit report to reach the managers. Other changes, such as the node reconnecting, can arrive first.
+    /// </summary>
     public async Task WaitForExitAsync(CancellationToken cancellationToken)
     {
         for (int polls = 0; polls < MaxExitPolls && Info.Exit is null; polls++)
@@ -164,7 +166,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
     }
 
-    /// <summary>Throws if the managers have no result to offer from the node.</summary>
+    /// <summary>Throws if there is no result to fetch from a node because the task was lost or never started.</summary>
     public void ThrowIfGone()
     {
         if (Info is { State: State.Lost } or { Exit.Outcome: TaskExit.Types.Outcome.FailedToStart } or { NodeId.Length: 0 })
@@ -216,7 +218,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
             SandboxInfo info = await ApiCalls.CallAsync(call);
             lock (_gate)
             {
-                // Responses can overtake each other, and a stale one must not revive a lost sandbox.
+                // Responses can arrive out of order, and a stale one must not revive a lost sandbox.
                 _info = info.Version >= _info.Version ? info : _info;
             }
         }

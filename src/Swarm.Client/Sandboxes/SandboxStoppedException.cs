@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>A sandbox cannot be used because it failed to start, exited, was removed or was lost.</summary>
+/// <summary>Thrown when a sandbox cannot be used because it failed to start, exited, was removed or was lost.</summary>
 public sealed class SandboxStoppedException : SwarmException
 {
     /// <summary>Creates an exception with a default message.</summary>
@@ -11,12 +11,12 @@ public sealed class SandboxStoppedException : SwarmException
         : this("the sandbox has stopped") { }
 
     /// <summary>Creates an exception with the code <see cref="SwarmErrorCode.FailedPrecondition"/>.</summary>
-    /// <param name="message">What happened.</param>
+    /// <param name="message">The error message.</param>
     public SandboxStoppedException(string message)
         : base(SwarmErrorCode.FailedPrecondition, message) { }
 
     /// <summary>Creates an exception with a cause.</summary>
-    /// <param name="message">What happened.</param>
+    /// <param name="message">The error message.</param>
     /// <param name="innerException">The cause.</param>
     public SandboxStoppedException(string message, Exception innerException)
         : base(SwarmErrorCode.FailedPrecondition, message, innerException) { }

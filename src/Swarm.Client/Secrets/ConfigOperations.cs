@@ -11,12 +11,12 @@ using Filters = Swarm.Api.ListConfigsRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes configs. A config contains data that tasks can read. Thread-safe.</summary>
+/// <summary>Manages configs, which hold data that tasks can read. Thread-safe.</summary>
 public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
 {
     private const int KeptVersions = 10;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected ConfigOperations()
         : this(TestDoubles.Calls) { }
 
@@ -51,14 +51,17 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
         CallAsync(Control.RemoveConfigAsync(new() { ConfigId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
-    /// Creates a config for <c>AddSharedConfig</c>, or its next version. Its label <see cref="SharedConfigs.Label"/> lets each node read
-    /// it. Labels of earlier versions are not copied. Keeps the latest 10 versions, and those that services need.
+    /// Creates a config for <c>AddSharedConfig</c>, or a new version if it already exists. The <see cref="SharedConfigs.Label"/> label
+    /// makes it readable on every node; labels from earlier versions are not copied. The latest 10 versions are retained, along with any
+    /// that services still need.
     /// </summary>
-    /// <param name="name">The name of the config.</param>
-    /// <param name="json">All values, in the format of appsettings.json. The hosts check it, and not this call.</param>
-    /// <param name="cancellationToken">Cancels the calls. The version can still be created.</param>
-    /// <returns>The new version as stored.</returns>
-    /// <exception cref="SwarmException">The name or the size is not valid, or a call failed.</exception>
+    /// <param name="name">The config name.</param>
+    /// <param name="json">
+    /// The complete configuration, in appsettings.json format. It is validated by the hosts that load it, not by this call.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the calls. The version may still be created.</param>
+    /// <returns>The new version.</returns>
+    /// <exception cref="SwarmException">The name or size is invalid, or a call failed.</exception>
     public virtual async Task<Config> ShareAsync(string name, string json, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -77,7 +80,7 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists)
             {
-                // The second version follows.
+                // The first version already exists, so fall through and create the next one.
             }
         }
 

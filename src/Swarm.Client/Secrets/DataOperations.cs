@@ -9,16 +9,16 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>The operations that are the same for secrets and configs, including their versions. Thread-safe.</summary>
-/// <typeparam name="T">Secret or config.</typeparam>
-/// <typeparam name="TSpec">The type of the specs.</typeparam>
-/// <typeparam name="TFilters">The type of the filters for lists.</typeparam>
+/// <summary>Provides the operations common to secrets and configs, including versioning. Thread-safe.</summary>
+/// <typeparam name="T">The object type: secret or config.</typeparam>
+/// <typeparam name="TSpec">The spec type.</typeparam>
+/// <typeparam name="TFilters">The list filter type.</typeparam>
 public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, TFilters>
     where T : class, IStoreObject
     where TSpec : IDeepCloneable<TSpec>
     where TFilters : class, IDeepCloneable<TFilters>, new()
 {
-    // Each try reads the versions again after another client has created one.
+    // Limits the attempts to create a version while other clients are racing for the same version number.
     private const int MaxTries = 5;
 
     private protected DataOperations(ApiCalls calls, ObjectKind kind)
@@ -26,38 +26,37 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
 
     /// <summary>Creates a secret or config.</summary>
     /// <param name="spec">The name, labels and data.</param>
-    /// <param name="cancellationToken">Cancels the call. The object can still be created.</param>
-    /// <returns>The object as stored.</returns>
-    /// <exception cref="SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
+    /// <param name="cancellationToken">Cancels the call. The object may still be created.</param>
+    /// <returns>The created object.</returns>
+    /// <exception cref="SwarmException">The spec is invalid, the name is already in use, or the call failed.</exception>
     public abstract Task<T> CreateAsync(TSpec spec, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Changes the spec of a secret or config. If another client changes the object at the same time, the method reads it again and retries, up to
-    /// 20 times in total.
+    /// Updates a secret or config. If a concurrent update conflicts, rereads the object and retries, for up to 20 attempts.
     /// </summary>
-    /// <param name="id">The id of the object.</param>
-    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="id">The object ID.</param>
+    /// <param name="change">A callback that modifies the spec in place. It may be called more than once.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The object as stored.</returns>
-    /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
+    /// <returns>The updated object.</returns>
+    /// <exception cref="SwarmException">The new spec is invalid, or the call failed.</exception>
     public abstract Task<T> UpdateAsync(string id, Action<TSpec> change, CancellationToken cancellationToken = default);
 
     /// <summary>Removes a secret or config.</summary>
-    /// <param name="id">The id of the object.</param>
+    /// <param name="id">The object ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the object is removed.</returns>
+    /// <returns>A task that completes when the object is removed.</returns>
     /// <exception cref="SwarmException">The object does not exist or is in use, or the call failed.</exception>
     public abstract Task RemoveAsync(string id, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Watches secrets or configs. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
+    /// Watches secrets or configs. The watch resumes after a lost connection or leader change without missing or duplicating changes.
     /// </summary>
-    /// <param name="reference">The id or name of the only object to watch. Default: all objects.</param>
-    /// <param name="namePrefix">The first characters of the names. Default: all names.</param>
-    /// <param name="options">The options. Default: all default values, which first report all existing objects.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="SwarmException">The object does not exist, or no manager was reachable for too long.</exception>
+    /// <param name="reference">The ID or name of a single object to watch. Default: all objects.</param>
+    /// <param name="namePrefix">A name prefix to filter by. Default: all names.</param>
+    /// <param name="options">The watch options. By default, existing objects are reported first.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="SwarmException">The object does not exist, or the managers were unreachable for too long.</exception>
     public virtual IAsyncEnumerable<ObjectChange<T>> WatchAsync(
         string? reference = null,
         string? namePrefix = null,
@@ -66,14 +65,14 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     ) => WatchByNameAsync(reference, namePrefix, options, cancellationToken);
 
     /// <summary>
-    /// Creates the next version of a secret or config, with the same labels. The managers then update the services that follow the latest version.
-    /// The other services keep their version.
+    /// Creates the next version of a secret or config, with the same labels. Services that track the latest version are updated
+    /// automatically; others keep their current version.
     /// </summary>
-    /// <param name="reference">The id or name of any version.</param>
-    /// <param name="data">The data of the new version.</param>
-    /// <param name="cancellationToken">Cancels the calls. The version can still be created.</param>
-    /// <returns>The new version as stored. The name of version 2 of <c>password</c> is <c>password.v2</c>.</returns>
-    /// <exception cref="SwarmException">The object does not exist, the data is not valid, or a call failed.</exception>
+    /// <param name="reference">The ID or name of any version.</param>
+    /// <param name="data">The data for the new version.</param>
+    /// <param name="cancellationToken">Cancels the calls. The version may still be created.</param>
+    /// <returns>The new version. For example, version 2 of <c>password</c> is named <c>password.v2</c>.</returns>
+    /// <exception cref="SwarmException">The object does not exist, the data is invalid, or a call failed.</exception>
     public virtual Task<T> CreateVersionAsync(string reference, ByteString data, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(reference);
@@ -82,9 +81,9 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     }
 
     /// <summary>Lists all versions of a secret or config.</summary>
-    /// <param name="reference">The id or name of any version.</param>
+    /// <param name="reference">The ID or name of any version.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The versions, the latest last. There is at least one.</returns>
+    /// <returns>One or more versions, oldest first.</returns>
     /// <exception cref="SwarmException">The object does not exist, or a call failed.</exception>
     public virtual async Task<IReadOnlyList<T>> ListVersionsAsync(string reference, CancellationToken cancellationToken = default)
     {
@@ -99,7 +98,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {
-            // The first version can be removed while later versions exist.
+            // Later versions may exist even though the first one has been removed.
             found = null;
             missing = e;
         }
@@ -124,9 +123,9 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     }
 
     /// <summary>Removes the oldest versions of a secret or config, except versions that a service uses or needs for a rollback.</summary>
-    /// <param name="reference">The id or name of any version.</param>
-    /// <param name="keep">The number of versions to keep. At least 1.</param>
-    /// <param name="cancellationToken">Cancels the calls. Some versions can be removed already.</param>
+    /// <param name="reference">The ID or name of any version.</param>
+    /// <param name="keep">The number of versions to keep. Must be at least 1.</param>
+    /// <param name="cancellationToken">Cancels the calls. Some versions may already have been removed.</param>
     /// <returns>The names of the removed versions.</returns>
     /// <exception cref="SwarmException">The object does not exist, or a call failed.</exception>
     public virtual async Task<IReadOnlyList<string>> RemoveOldVersionsAsync(
@@ -156,8 +155,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         return removed;
     }
 
-    /// <summary>Creates the next version with other labels and settings. The spec does not change: the version gets a copy of it.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Creates the next version with the labels and settings of the given spec. The spec is copied, not modified.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual Task<T> CreateVersionAsync(string reference, TSpec spec, CancellationToken cancellationToken) =>
         CreateNextAsync(
@@ -172,13 +171,13 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         );
 
     /// <summary>
-    /// Finds the object for a new reference in a service. The name of the first version means the latest version. An id and the name of a
-    /// later version mean exactly this version.
+    /// Resolves a service's reference to a secret or config. The original name resolves to the latest version, while an ID or a versioned
+    /// name resolves to that exact version.
     /// </summary>
-    /// <param name="reference">An id, a name or the first characters of an id.</param>
+    /// <param name="reference">An ID, a name or an ID prefix.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The object.</returns>
-    /// <exception cref="SwarmException">No object matches, or more than one.</exception>
+    /// <exception cref="SwarmException">No object matches, or the reference is ambiguous.</exception>
     internal async Task<T> ResolveLatestAsync(string reference, CancellationToken cancellationToken)
     {
         IReadOnlyList<T> versions = await ListVersionsAsync(reference, cancellationToken);
@@ -189,7 +188,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
                 ?? versions.First(v => v.Id.StartsWith(reference, StringComparison.Ordinal));
     }
 
-    // Creates the spec of the version after the latest version.
+    // Builds the spec for the next version.
     private protected abstract TSpec CreateSpec(T latest, Annotations annotations, ByteString data);
 
     private protected abstract Annotations GetAnnotations(TSpec spec);
@@ -231,7 +230,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists && i < MaxTries)
             {
-                // Read the versions again and retry.
+                // Another client may have just created this version. Reread the versions and retry.
             }
         }
     }
@@ -240,7 +239,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     {
         try
         {
-            // The name can also be the start of the id of another object.
+            // The name could also match another object's ID prefix.
             T found = await ResolveAsync(name, cancellationToken);
             return string.Equals(found.Name, name, StringComparison.OrdinalIgnoreCase) ? found : null;
         }
@@ -250,7 +249,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         }
     }
 
-    // The managers protect only the current spec of a service. It can become the previous spec at any moment.
+    // Managers only protect versions that a current spec references, but rollbacks need the previous spec's too. Include both, because an
+    // update can turn the current spec into the previous one at any time.
     private async Task<HashSet<string>> GetNeededIdsAsync(CancellationToken cancellationToken)
     {
         var operations = new ServiceOperations(Calls, new TaskOperations(Calls));

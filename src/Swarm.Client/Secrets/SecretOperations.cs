@@ -10,10 +10,10 @@ using Filters = Swarm.Api.ListSecretsRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes secrets. The cluster never returns the data of a secret. Thread-safe.</summary>
+/// <summary>Manages secrets. The cluster never returns secret data. Thread-safe.</summary>
 public class SecretOperations : DataOperations<Secret, SecretSpec, Filters>
 {
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected SecretOperations()
         : this(TestDoubles.Calls) { }
 

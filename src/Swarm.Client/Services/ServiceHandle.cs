@@ -5,13 +5,13 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>A service of the cluster. Use it to wait for the service, and to change or remove it. Immutable and thread-safe.</summary>
+/// <summary>A handle for waiting on, updating or removing a service. Immutable and thread-safe.</summary>
 public sealed class ServiceHandle
 {
     private readonly ServiceOperations _services;
 
-    /// <summary>Creates a handle for a stored service.</summary>
-    /// <param name="services">The operations of the client.</param>
+    /// <summary>Creates a handle for an existing service.</summary>
+    /// <param name="services">The client's service operations.</param>
     /// <param name="service">The service, for example from <see cref="ObjectOperations{T, TFilters}.ResolveAsync"/>.</param>
     public ServiceHandle(ServiceOperations services, Service service)
     {
@@ -21,25 +21,25 @@ public sealed class ServiceHandle
         Service = service;
     }
 
-    /// <summary>Gets the id of the service. It never changes.</summary>
+    /// <summary>Gets the service ID, which never changes.</summary>
     public string Id => Service.Id;
 
-    /// <summary>Gets the spec of the service, as stored when this handle was created. Do not change it.</summary>
+    /// <summary>Gets the service spec as it was when this handle was created. Do not modify it.</summary>
     public ServiceSpec Spec => Service.Spec;
 
-    /// <summary>Gets the service, as stored when this handle was created. Do not change it.</summary>
+    /// <summary>Gets the service as it was when this handle was created. Do not modify it.</summary>
     public Service Service { get; }
 
-    /// <summary>Gets the service as a message.</summary>
+    /// <summary>Converts a handle to its underlying service message.</summary>
     public static implicit operator Service(ServiceHandle handle) => handle.Service;
 
-    /// <summary>Waits until exactly the tasks of the current spec run.</summary>
-    /// <param name="options">Sets the timeout. Default: all default values.</param>
-    /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
+    /// <summary>Waits until the running tasks match the current spec.</summary>
+    /// <param name="options">The timeout and other wait options, or null for the defaults.</param>
+    /// <param name="progress">Receives each progress change. <c>Report</c> is called synchronously.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The progress at the end of the wait.</returns>
+    /// <returns>The final progress.</returns>
     /// <exception cref="SwarmException">
-    /// The service does not converge. The message contains the reason. See <see cref="ServiceOperations.WaitAsync"/>.
+    /// The service failed to converge, and the message explains why. See <see cref="ServiceOperations.WaitAsync"/>.
     /// </exception>
     public Task<ServiceProgress> WaitAsync(
         ServiceWaitOptions? options = null,
@@ -47,24 +47,25 @@ public sealed class ServiceHandle
         CancellationToken cancellationToken = default
     ) => _services.WaitAsync(Id, options, progress, cancellationToken);
 
-    /// <summary>Replaces the spec of the service. If another client changes the service at the same time, the method retries.</summary>
+    /// <summary>Replaces the service spec, retrying if a concurrent update conflicts.</summary>
     /// <param name="change">
-    /// Creates the new spec from the stored spec, for example with <see cref="Swarm.Core.ServiceBuilder.From"/>. It can be called more than once.
+    /// A callback that builds the new spec from the current one, for example with <see cref="Swarm.Core.ServiceBuilder.From"/>. It may be
+    /// called more than once.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A handle with the new spec. Use its <see cref="WaitAsync"/> to wait for the end of the update.</returns>
-    /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
+    /// <returns>A handle to the updated service. Call its <see cref="WaitAsync"/> method to wait for the rollout.</returns>
+    /// <exception cref="SwarmException">The new spec is invalid, or the call failed.</exception>
     public Task<ServiceHandle> UpdateAsync(Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default) =>
         _services.UpdateAsync(Id, change, cancellationToken);
 
     /// <summary>
-    /// Removes the service and waits until all its tasks have ended. <see cref="ServiceOperations.RemoveAsync(string, CancellationToken)"/>
-    /// does not wait.
+    /// Removes the service and waits for its tasks to stop. To skip the wait, use
+    /// <see cref="ServiceOperations.RemoveAsync(string, CancellationToken)"/>.
     /// </summary>
-    /// <param name="options">Sets the timeout. Default: all default values.</param>
-    /// <param name="cancellationToken">Cancels the wait. The service stays removed.</param>
-    /// <returns>Completes when no task of the service runs.</returns>
-    /// <exception cref="SwarmException">The service does not exist, a task has not ended in time, or the call failed.</exception>
+    /// <param name="options">The options that specify the timeout, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the wait without undoing the removal.</param>
+    /// <returns>A task that completes when the service's tasks have stopped.</returns>
+    /// <exception cref="SwarmException">The service does not exist, a task did not stop in time, or the call failed.</exception>
     public Task RemoveAsync(ServiceWaitOptions? options = null, CancellationToken cancellationToken = default) =>
         _services.RemoveAsync(Id, options ?? new ServiceWaitOptions(), cancellationToken);
 }

@@ -12,16 +12,14 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>
-/// Reads, changes and watches services. The specs can contain the names of secrets, configs and networks instead of their ids. Thread-safe.
-/// </summary>
+/// <summary>Manages and watches services. Specs can reference secrets, configs and networks by name or ID. Thread-safe.</summary>
 public class ServiceOperations : ObjectOperations<Service, Filters>
 {
     private readonly ObjectOperations<ClusterTask, TaskFilters> _tasks;
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected ServiceOperations()
         : this(TestDoubles.Calls, TestDoubles.Tasks) { }
 
@@ -33,9 +31,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         _references = new ReferenceResolver(calls);
     }
 
-    /// <summary>Gets a service. <see cref="ObjectOperations{T, TFilters}.ResolveAsync"/> also accepts a name.</summary>
-    /// <param name="id">The id of the service.</param>
-    /// <param name="insertDefaults">True to replace missing values in the spec with their defaults.</param>
+    /// <summary>Gets a service by ID. To look one up by name, use <see cref="ObjectOperations{T, TFilters}.ResolveAsync"/>.</summary>
+    /// <param name="id">The service ID.</param>
+    /// <param name="insertDefaults">Whether to fill in unset spec fields with their defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
     public virtual async Task<Service> GetAsync(string id, bool insertDefaults = false, CancellationToken cancellationToken = default)
@@ -44,23 +42,23 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return (await CallAsync(Control.GetServiceAsync(request, cancellationToken: cancellationToken))).Service;
     }
 
-    /// <summary>Gets a handle for an existing service. Use it to wait for the service, and to change or remove it.</summary>
+    /// <summary>Gets a handle for waiting on, updating or removing an existing service.</summary>
     /// <param name="reference">An ID or a name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="SwarmException">No service matches, or more than one.</exception>
+    /// <exception cref="SwarmException">No service matches, or the reference is ambiguous.</exception>
     public virtual async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
         new(this, await ResolveAsync(reference, cancellationToken));
 
     /// <summary>Creates a service.</summary>
-    /// <param name="spec">The spec of the service, for example from <see cref="Swarm.Core.ServiceBuilder.Replicated"/>.</param>
-    /// <param name="cancellationToken">Cancels the call. The service can still be created.</param>
-    /// <returns>A handle for the new service. Use it to wait until the service runs.</returns>
-    /// <exception cref="SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
+    /// <param name="spec">The service spec, for example from <see cref="Swarm.Core.ServiceBuilder.Replicated"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The service may still be created.</param>
+    /// <returns>A handle that you can use to wait until the service is running.</returns>
+    /// <exception cref="SwarmException">The spec is invalid, the name is already in use, or the call failed.</exception>
     public virtual async Task<ServiceHandle> CreateAsync(ServiceSpec spec, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(spec);
 
-        // A SwarmKit leader would not derive the constraints.
+        // Add the node capability constraints here, because a SwarmKit leader does not derive them.
         spec = NodeCapabilities.WithConstraints(spec);
         var request = new CreateServiceRequest { Spec = await _references.ResolveAsync(spec, cancellationToken) };
         return new ServiceHandle(
@@ -69,17 +67,15 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         );
     }
 
-    /// <summary>
-    /// Changes the spec of a service. If another client changes the service at the same time, the method reads it again and retries, up to
-    /// 20 times in total.
-    /// </summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Edits a service's spec. If a concurrent update conflicts, rereads the service and retries, for up to 20 attempts.</summary>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="change">
-    /// Changes the spec in place. It can be called more than once. To return a new spec or a builder, use <see cref="UpdateAsync"/>.
+    /// A callback that modifies the spec in place. It may be called more than once. To return a new spec or a builder, use
+    /// <see cref="UpdateAsync"/>.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A handle for the service with its new spec.</returns>
-    /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
+    /// <returns>A handle to the updated service.</returns>
+    /// <exception cref="SwarmException">The new spec is invalid, or the call failed.</exception>
     public virtual Task<ServiceHandle> EditAsync(string id, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
@@ -95,7 +91,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <inheritdoc cref="UpdateAsync"/>
-    /// <remarks>A builder changes a copy of the spec. Without this overload, the compiler would discard that copy.</remarks>
+    /// <remarks>
+    /// A builder works on a copy of the spec. Without this overload, a callback that returns a builder would compile but have no effect.
+    /// </remarks>
     public virtual Task<ServiceHandle> EditAsync(
         string id,
         Func<ServiceSpec, ServiceBuilder> change,
@@ -107,16 +105,16 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>
-    /// Replaces the spec of a service. If another client changes the service at the same time, the method reads it again and retries, up to
-    /// 20 times in total.
+    /// Replaces a service's spec. If a concurrent update conflicts, rereads the service and retries, for up to 20 attempts.
     /// </summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="change">
-    /// Creates the new spec from the stored spec, for example with <see cref="Swarm.Core.ServiceBuilder.From"/>. It can be called more than once.
+    /// A callback that builds the new spec from the current one, for example with <see cref="Swarm.Core.ServiceBuilder.From"/>. It may be
+    /// called more than once.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A handle for the service with its new spec.</returns>
-    /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
+    /// <returns>A handle to the updated service.</returns>
+    /// <exception cref="SwarmException">The new spec is invalid, or the call failed.</exception>
     public virtual Task<ServiceHandle> UpdateAsync(
         string id,
         Func<ServiceSpec, ServiceSpec> change,
@@ -149,16 +147,18 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>
-    /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
-    /// change would replace it. Batch jobs and paused updates are always updated: as in Docker, this starts them again.
-    /// The exception is a batch job that never restarts.
-    /// After an automatic rollback, the same spec is written, too. This removes the status of the failed update.
+    /// Updates a service only if its spec would change, because a no-op update overwrites the spec saved for rollback. As in Docker, an
+    /// unchanged spec is still written to resume a paused update or to rerun a batch job, unless the job never restarts. It is also written
+    /// after an automatic rollback, to clear the failed update's status.
     /// </summary>
-    /// <param name="service">The service as stored.</param>
-    /// <param name="change">Changes the spec in place, which a <see cref="ServiceBuilder"/> does not. It can be called more than once.</param>
+    /// <param name="service">The current service.</param>
+    /// <param name="change">
+    /// A callback that modifies the spec in place. It may be called more than once. A <see cref="ServiceBuilder"/> works on a copy, so it
+    /// has no effect here.
+    /// </param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>False if there was nothing to change.</returns>
-    /// <exception cref="SwarmException">The new spec is not valid, or a call failed.</exception>
+    /// <returns>Whether the service was updated.</returns>
+    /// <exception cref="SwarmException">The new spec is invalid, or a call failed.</exception>
     public virtual async Task<bool> UpdateIfChangedAsync(
         Service service,
         Action<ServiceSpec> change,
@@ -181,10 +181,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return true;
     }
 
-    /// <summary>Restores the spec before the last update.</summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Rolls a service back to the spec it had before the last update.</summary>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A handle for the service with its previous spec.</returns>
+    /// <returns>A handle to the service with the restored spec.</returns>
     /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
         ReadModifyWriteAsync(
@@ -194,7 +194,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             {
                 if (service.PreviousSpec is null)
                 {
-                    // The error of the managers contains the id instead of the name, and does not say what to do.
+                    // Fail here because the manager's error identifies the service only by ID and suggests no next step.
                     string name = ObjectNaming.GetName(service);
                     throw new SwarmException(
                         SwarmErrorCode.FailedPrecondition,
@@ -216,14 +216,13 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             }
         );
 
-    /// <summary>Restores an earlier spec of a service.</summary>
-    /// <param name="id">The id or the name of the service.</param>
-    /// <param name="revision">The number of the revision, from <see cref="GetHistoryAsync"/>.</param>
+    /// <summary>Rolls a service back to an earlier revision.</summary>
+    /// <param name="id">The service ID or name.</param>
+    /// <param name="revision">The revision number, from <see cref="GetHistoryAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A handle for the service with this spec.</returns>
+    /// <returns>A handle to the service with the restored spec.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the history does not contain the revision. Other codes: an object that the spec needs was removed, or the call
-    /// failed.
+    /// The revision is not in the history (FailedPrecondition), its spec references a removed object, or the call failed.
     /// </exception>
     public virtual Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
         ReadModifyWriteAsync(
@@ -251,11 +250,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             }
         );
 
-    /// <summary>Continues an update that has only replaced its canaries. See <see cref="ServiceBuilder.Canary"/>.</summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Promotes a canary update, rolling it out to the remaining tasks. See <see cref="ServiceBuilder.Canary"/>.</summary>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A handle for the service. Use it to wait for the end of the update.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: the service has no canaries. Other codes: the call failed.</exception>
+    /// <returns>A handle that you can use to wait for the rollout.</returns>
+    /// <exception cref="SwarmException">The service has no canaries (FailedPrecondition), or the call failed.</exception>
     public virtual async Task<ServiceHandle> PromoteAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
@@ -268,15 +267,17 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>
-    /// Lets the tasks that wait for the node with their local volumes start on any node. They prefer a node that has a volume with the same
-    /// name, and otherwise get an empty volume. No data is deleted.
+    /// Unpins tasks that are waiting for the node that holds their local volumes, so they can start on any node. They prefer a node with a
+    /// volume of the same name, and otherwise get an empty volume. No data is deleted.
     /// </summary>
-    /// <param name="id">The id or the name of the service.</param>
-    /// <param name="slot">The only slot to change. Default: all slots that wait.</param>
-    /// <param name="copies">For the name of a volume, the id of the node with its copy. The task then stays with this copy.</param>
+    /// <param name="id">The service ID or name.</param>
+    /// <param name="slot">A single slot to unpin. Default: all waiting slots.</param>
+    /// <param name="copies">Maps each volume name to the ID of a node that holds a copy. The task is then pinned to that copy.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Where the data was.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: no such task waits, or a copy cannot be used. Other codes: the call failed.</exception>
+    /// <returns>The previous data locations.</returns>
+    /// <exception cref="SwarmException">
+    /// No matching task is waiting or a copy is unusable (FailedPrecondition), or the call failed.
+    /// </exception>
     public virtual async Task<IReadOnlyList<DataLocation>> ForgetDataAsync(
         string id,
         ulong? slot = null,
@@ -298,13 +299,13 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return response.Locations;
     }
 
-    /// <summary>Finds out whether a spec would separate tasks from their local volumes, or let them wait. Changes nothing.</summary>
+    /// <summary>Checks, without applying it, whether a spec would separate tasks from their local volumes or leave them pending.</summary>
     /// <param name="spec">The new spec.</param>
-    /// <param name="stored">The current spec. Null for a new service.</param>
-    /// <param name="removed">The names of the services that are removed before the change. Default: none.</param>
-    /// <param name="planned">The specs that are deployed together with this one. Default: none.</param>
+    /// <param name="stored">The current spec, or null for a new service.</param>
+    /// <param name="removed">The names of services that will be removed first. Default: none.</param>
+    /// <param name="planned">The specs being deployed along with this one. Default: none.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>One text for each risk, without the last full stop.</returns>
+    /// <returns>One message per risk, without a trailing period.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public virtual async Task<IReadOnlyList<string>> FindDataRisksAsync(
         ServiceSpec spec,
@@ -321,7 +322,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             risks.AddRange(await FindUnnamedVolumesAsync(stored.Annotations.Name, cancellationToken));
         }
 
-        // The docker command creates the services of a stack one by one, so the writer may not exist yet.
+        // The Docker CLI creates a stack's services one at a time, so the service that writes to the volume may not exist yet.
         bool mayGetWriter = planned is null && spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel);
         string[] read = mayGetWriter ? [] : [.. LocalVolumes.GetReadSources(spec.Task).Except(LocalVolumes.GetReadSources(stored?.Task))];
         if (LocalVolumes.GetSources(spec.Task).Count == 0 && LocalVolumes.GetSources(stored?.Task).Count == 0 && read.Length == 0)
@@ -350,11 +351,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return risks;
     }
 
-    /// <summary>Finds out whether the tasks of a service write to volumes without a name, for example to a <c>VOLUME</c> of their image.</summary>
-    /// <remarks>Docker's own agent does not report them.</remarks>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Checks whether a service's tasks write to anonymous volumes, such as a <c>VOLUME</c> declared by the image.</summary>
+    /// <remarks>Docker's agent does not report anonymous volumes.</remarks>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>A warning without the last full stop, or none.</returns>
+    /// <returns>A warning without a trailing period, or an empty list.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
     public virtual async Task<IReadOnlyList<string>> FindUnnamedVolumesAsync(string id, CancellationToken cancellationToken = default) =>
         [
@@ -363,19 +364,19 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             ),
         ];
 
-    /// <summary>Gets the specs that a service has now and had before.</summary>
-    /// <remarks>Managers keep the last 10 specs. They do not contain the credentials for registries.</remarks>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Gets a service's current and previous specs.</summary>
+    /// <remarks>Managers keep the last 10 specs, without registry credentials.</remarks>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The revisions.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
     public virtual async Task<ServiceHistory> GetHistoryAsync(string id, CancellationToken cancellationToken = default) =>
         await ReadHistoryAsync(await ResolveAsync(id, cancellationToken), cancellationToken);
 
-    /// <summary>Counts the running tasks of services.</summary>
-    /// <param name="ids">The ids of the services.</param>
+    /// <summary>Gets the running task count for each of the specified services.</summary>
+    /// <param name="ids">The service IDs.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The counts, in the order of the ids. The counts are zero for a service that does not exist.</returns>
+    /// <returns>The counts, in the same order as the IDs. Unknown services have counts of zero.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public virtual async Task<IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus>> GetStatusesAsync(
         IEnumerable<string> ids,
@@ -386,10 +387,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return (await CallAsync(Control.ListServiceStatusesAsync(request, cancellationToken: cancellationToken))).Statuses;
     }
 
-    /// <summary>Removes a service. The cluster then stops its tasks. This method does not wait for them.</summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Removes a service without waiting for the cluster to stop its tasks.</summary>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the service is removed.</returns>
+    /// <returns>A task that completes when the service is removed.</returns>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
     public virtual async Task RemoveAsync(string id, CancellationToken cancellationToken = default)
     {
@@ -397,14 +398,13 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         await CallAsync(Control.RemoveServiceAsync(request, cancellationToken: cancellationToken));
     }
 
-    /// <summary>Removes a service and waits until all its tasks have ended.</summary>
-    /// <param name="id">The id or the name of the service.</param>
-    /// <param name="options">Sets the timeout.</param>
-    /// <param name="cancellationToken">Cancels the wait. The service stays removed.</param>
-    /// <returns>Completes when no task of the service runs.</returns>
+    /// <summary>Removes a service and waits for its tasks to stop.</summary>
+    /// <param name="id">The service ID or name.</param>
+    /// <param name="options">The options that specify the timeout.</param>
+    /// <param name="cancellationToken">Cancels the wait without undoing the removal.</param>
+    /// <returns>A task that completes when the service's tasks have stopped.</returns>
     /// <exception cref="SwarmException">
-    /// DeadlineExceeded: a task has not ended in time. The message contains its node. Other codes: the service does not exist, or a call
-    /// failed.
+    /// The service does not exist, a call failed, or a task did not stop in time (DeadlineExceeded, with its node in the message).
     /// </exception>
     public virtual async Task RemoveAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken = default)
     {
@@ -415,8 +415,8 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         await _waiter.WaitForEndAsync(found, options, cancellationToken);
     }
 
-    /// <summary>Gets the progress of a service.</summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>Gets a service's progress toward its desired state.</summary>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The current progress.</returns>
     /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
@@ -428,11 +428,11 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     }
 
     /// <summary>
-    /// Explains a service in words: why its tasks do not run, which nodes cannot run them, and how earlier tasks ended.
+    /// Explains in plain language why a service's tasks are not running, which nodes cannot run them, and why earlier tasks stopped.
     /// </summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The story. <see cref="ServiceStory.Of"/> creates it from objects that your program already has.</returns>
+    /// <returns>The explanation. To build one from objects you already have, use <see cref="ServiceStory.Of"/>.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
     public virtual async Task<ServiceStory> ExplainAsync(string id, CancellationToken cancellationToken = default)
     {
@@ -479,10 +479,12 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return story;
     }
 
-    /// <summary>Finds the published ports of a service that do not work on some nodes, for example because another program uses them.</summary>
-    /// <param name="id">The id or the name of the service.</param>
+    /// <summary>
+    /// Finds a service's published ports that are not working on some nodes, for example because another process is using them.
+    /// </summary>
+    /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>One text for each problem: what happened, then what to do, without the last full stop. Empty if all ports work.</returns>
+    /// <returns>One message per problem, with a suggested fix and no trailing period, or an empty list if all ports are working.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
     public virtual async Task<IReadOnlyList<string>> FindPortProblemsAsync(string id, CancellationToken cancellationToken = default)
     {
@@ -492,19 +494,19 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             : [];
     }
 
-    /// <summary>Waits until exactly the tasks of the current spec run.</summary>
-    /// <remarks>The wait watches the service, so a fake clock only has to advance for timeouts, retries and configured delays.</remarks>
-    /// <param name="id">The id or the name of the service.</param>
-    /// <param name="options">Sets the timeout. Default: all default values.</param>
-    /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
+    /// <summary>Waits until the running tasks match the current spec.</summary>
+    /// <remarks>This method watches for changes, so a fake clock only has to advance for timeouts, retries and configured delays.</remarks>
+    /// <param name="id">The service ID or name.</param>
+    /// <param name="options">The timeout and other wait options, or null for the defaults.</param>
+    /// <param name="progress">Receives each progress change. <c>Report</c> is called synchronously.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>
-    /// The progress at the end of the wait. Its phase is <see cref="ServicePhase.Converged"/>, or <see cref="ServicePhase.Canary"/> if a user
-    /// must promote the update. The time until an automatic promotion does not count for the timeout.
+    /// The final progress. Its phase is <see cref="ServicePhase.Converged"/>, or <see cref="ServicePhase.Canary"/> if the update needs
+    /// manual promotion. An automatic promotion delay does not count toward the timeout.
     /// </returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the update is paused. DeadlineExceeded: the timeout has passed. The message contains the last reason. Other
-    /// codes: the service was removed, or a call failed.
+    /// The update is paused (FailedPrecondition), the wait timed out (DeadlineExceeded, with the last known reason), the service was
+    /// removed, or a call failed.
     /// </exception>
     public virtual async Task<ServiceProgress> WaitAsync(
         string id,
@@ -520,14 +522,14 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         );
 
     /// <summary>
-    /// Watches services. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
+    /// Watches services. The watch resumes after a lost connection or leader change without missing or duplicating changes.
     /// </summary>
-    /// <param name="service">The id or name of the only service to watch. Default: all services.</param>
-    /// <param name="namePrefix">The first characters of the names. Default: all names.</param>
-    /// <param name="options">The options. Default: all default values, which first report all existing services.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="SwarmException">The service does not exist, or no manager was reachable for too long.</exception>
+    /// <param name="service">The ID or name of a single service to watch. Default: all services.</param>
+    /// <param name="namePrefix">A name prefix to filter by. Default: all names.</param>
+    /// <param name="options">The watch options. By default, existing services are reported first.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or the managers were unreachable for too long.</exception>
     public virtual IAsyncEnumerable<ObjectChange<Service>> WatchAsync(
         string? service = null,
         string? namePrefix = null,
@@ -557,7 +559,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         return ServiceHistory.Of(service, stored.Resources);
     }
 
-    // SwarmKit managers keep the history, but cannot return to it. An ordinary update has the same result.
+    // SwarmKit managers retain the history but cannot roll back to a revision, so apply its spec as a regular update.
     private async Task<ServiceHandle> UpdateToRevisionAsync(Service service, ulong revision, CancellationToken cancellationToken)
     {
         ServiceHistory history = await ReadHistoryAsync(service, cancellationToken);
@@ -588,10 +590,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         );
     }
 
-    // An update with the same spec starts a batch job again.
+    // The spec alone does not reveal every update, because resubmitting the same spec reruns a batch job.
     private static object GetSettings(Service service) => (service.Spec, service.SpecVersion, service.JobStatus);
 
-    // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
+    // A name made of 25 lowercase letters and digits is mistaken for an ID, so such a service must be referenced by its ID.
     private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>
         ObjectNaming.IsId(reference) ? reference : (await ResolveAsync(reference, cancellationToken)).Id;
 

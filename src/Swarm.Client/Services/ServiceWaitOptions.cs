@@ -6,17 +6,15 @@ namespace Swarm.Client;
 /// <summary>Options for waiting for a service.</summary>
 public sealed class ServiceWaitOptions
 {
-    /// <summary>
-    /// Gets or sets the timeout. After it, the wait fails with <c>DeadlineExceeded</c>. Must be greater than 0. Default: 5 minutes.
-    /// </summary>
+    /// <summary>Gets or sets how long to wait before failing with <c>DeadlineExceeded</c>. Must be positive. Default: 5 minutes.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Gets or sets how long the service must stay converged without interruption. Default: 0.</summary>
     public TimeSpan StableFor { get; set; } = TimeSpan.Zero;
 
     /// <summary>
-    /// Gets or sets whether the wait succeeds if an earlier update was rolled back, and all tasks run with the current spec. Use it if you have
-    /// not changed the service. Default: false, so the rollback is an error.
+    /// Gets or sets whether the wait succeeds after an earlier rollback, once all tasks are running the current spec. Set this when you
+    /// have not updated the service yourself. Default: false, which treats a rollback as an error.
     /// </summary>
     public bool AcceptsRollback { get; set; }
 
@@ -30,7 +28,7 @@ public sealed class ServiceWaitOptions
         }
     }
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ServiceWaitOptions Copy() => (ServiceWaitOptions)MemberwiseClone();
 }

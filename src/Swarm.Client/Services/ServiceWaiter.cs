@@ -9,21 +9,21 @@ using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Waits until a service has converged, or until the tasks of a removed service have ended. Thread-safe.</summary>
+/// <summary>Waits for a service to converge, or for a removed service's tasks to stop. Thread-safe.</summary>
 /// <param name="services">Reads and explains services.</param>
 /// <param name="tasks">Reads tasks.</param>
 /// <param name="calls">Provides the connection and the clock.</param>
 internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations<ClusterTask, TaskFilters> tasks, ApiCalls calls)
 {
-    // An explanation needs all tasks and nodes of the cluster. So it follows only after some time without a change, and then less and less often.
+    // Explaining a stall reads every task and node in the cluster, so do it only after this long without progress, and then back off.
     private static readonly TimeSpan _firstExplanation = TimeSpan.FromSeconds(10);
 
-    /// <summary>Waits until exactly the tasks of the current spec run. See <see cref="ServiceOperations.WaitAsync"/>.</summary>
-    /// <param name="id">The id of the service.</param>
-    /// <param name="options">Sets the timeout.</param>
+    /// <summary>Waits until the running tasks match the current spec. See <see cref="ServiceOperations.WaitAsync"/>.</summary>
+    /// <param name="id">The service ID.</param>
+    /// <param name="options">The timeout and other wait options.</param>
     /// <param name="progress">Receives each change.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The progress at the end of the wait.</returns>
+    /// <returns>The final progress.</returns>
     public async Task<ServiceProgress> WaitForConvergenceAsync(
         string id,
         ServiceWaitOptions options,
@@ -55,7 +55,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             ServiceProgress seen = ServiceProgress.Of(service, all);
             if (options.AcceptsRollback && seen.Phase == ServicePhase.RolledBack)
             {
-                // All tasks run with the current spec.
+                // After a completed rollback, all tasks are running the current spec.
                 seen = seen with { Phase = ServicePhase.Converged, Reason = "" };
             }
 
@@ -94,7 +94,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                     return seen;
                 }
 
-                // The user has chosen this time, so it does not count for the timeout.
+                // The promotion delay is intentional, so it does not count toward the timeout.
                 canaryTime = seen.PromoteAfter.Value;
             }
 
@@ -120,18 +120,18 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 NeedsExplanation(last) ? GetRemaining(nextExplanation, now - changedAt) : TimeSpan.MaxValue,
             ];
 
-            // A canary update finishes the wait while most tasks are still outdated.
+            // During a canary update, the wait can complete while most tasks are still outdated.
             int pending = mayFinish || service.HasActiveCanaries() ? 0 : all.Count(task => IsPending(service, task));
             await cache.WaitForChangeAsync(pending, limits.Min(), cancellationToken);
         }
     }
 
-    /// <summary>Waits until no task of a removed service runs.</summary>
-    /// <param name="id">The id of the service.</param>
-    /// <param name="options">Sets the timeout.</param>
+    /// <summary>Waits for a removed service's tasks to stop.</summary>
+    /// <param name="id">The service ID.</param>
+    /// <param name="options">The options that specify the timeout.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>Completes when all tasks have ended.</returns>
-    /// <exception cref="SwarmException">DeadlineExceeded: a task has not ended in time.</exception>
+    /// <returns>A task that completes when the service's tasks have stopped.</returns>
+    /// <exception cref="SwarmException">A task did not stop in time (DeadlineExceeded).</exception>
     public async Task WaitForEndAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken)
     {
         var clock = new MonotonicClock(calls.Time);
@@ -145,7 +145,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         await cache.ReadAsync(cancellationToken);
         while (true)
         {
-            // A task without a node does not run. The cluster deletes it.
+            // Ignore unassigned tasks: they are not running, and the cluster deletes them.
             ClusterTask[] left = [.. cache.All<ClusterTask>().Where(static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal())];
             if (left is not [{ } running, ..])
             {
@@ -174,7 +174,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         && !task.ObservedState().IsTerminal()
         && (task.ObservedState() < TaskState.Running || service.IsBatchJob() || !ServiceProgress.IsCurrent(service, task));
 
-    // The tasks themselves do not say why a node does not start them, or why a global service has no tasks.
+    // Task statuses do not show why a node has not started a task, or why a global service has no tasks.
     private static bool NeedsExplanation(ServiceProgress seen) =>
         seen.Phase == ServicePhase.Converging && (seen.Reason.Length == 0 || seen.Desired == 0);
 
@@ -186,7 +186,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         }
         catch (SwarmException)
         {
-            // The progress is still known.
+            // The explanation is optional. Progress can be reported without it.
             return null;
         }
     }

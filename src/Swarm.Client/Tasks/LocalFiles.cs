@@ -74,7 +74,7 @@ internal static class LocalFiles
             _ => null,
         };
 
-    /// <summary>Saves a downloaded file below a root, and returns null or the reason why it was skipped.</summary>
+    /// <summary>Saves a downloaded file under a root directory. Returns the reason it was skipped, or null on success.</summary>
     public static async Task<string?> SaveAsync(TaskFile file, string root, CancellationToken cancellationToken)
     {
         if (FindSkipReason(file) is { } reason)
@@ -90,7 +90,7 @@ internal static class LocalFiles
 
         foreach (string name in file.Path.Split('/', StringSplitOptions.RemoveEmptyEntries))
         {
-            // Windows gives backslashes, trailing dots and device names a meaning of their own.
+            // Backslashes, trailing dots and device names have special meaning on Windows.
             target = Path.Join(target, name);
             if (
                 name.IndexOfAny(Path.GetInvalidFileNameChars()) >= 0

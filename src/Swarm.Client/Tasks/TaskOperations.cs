@@ -10,10 +10,10 @@ using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
+/// <summary>Reads and removes tasks, reports their resource usage, and runs commands in them. Thread-safe.</summary>
 public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected TaskOperations()
         : this(TestDoubles.Calls) { }
 
@@ -21,21 +21,19 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
         : base(calls, ObjectKind.Task) { }
 
     /// <summary>Removes a task.</summary>
-    /// <param name="id">The id of the task.</param>
+    /// <param name="id">The task ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the task is removed.</returns>
+    /// <returns>A task that completes when the cluster task is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The task does not exist or is in use, or the call failed.</exception>
     public virtual Task RemoveAsync(string id, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
-    /// Explains the slot of a task in words: its current task, the reason why this task does not run, and how earlier tasks ended.
+    /// Describes a task's slot in plain language: its current task, why that task is not running, and why earlier tasks stopped.
     /// </summary>
-    /// <param name="reference">
-    /// An ID or a name. The task can be an earlier task of its slot.
-    /// </param>
+    /// <param name="reference">The ID or name of a current or previous task in the slot.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one, or a call failed.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">No task matches, the reference is ambiguous, or a call failed.</exception>
     public virtual async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
@@ -60,16 +58,14 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
         return ServiceStory.OfTask(task, service, tasks, nodes, Calls.Time.GetUtcNow(), allServices);
     }
 
-    /// <summary>
-    /// Starts a program in a running task, on any node. It has the permissions, files and networks of the task.
-    /// </summary>
-    /// <param name="id">The id of the task.</param>
+    /// <summary>Starts a process in a running task on any node. The process shares the task's permissions, files and networks.</summary>
+    /// <param name="id">The task ID.</param>
     /// <param name="command">The program and its arguments. No shell is used.</param>
-    /// <param name="options">The options. Default: no terminal, and the user, directory and variables of the task.</param>
-    /// <param name="cancellationToken">Cancels the start. It does not end the program later.</param>
-    /// <returns>The running program. Dispose it to end the program. If this client disappears, the program ends, too.</returns>
+    /// <param name="options">The exec options. Default: no terminal, and the task's user, working directory and environment.</param>
+    /// <param name="cancellationToken">Cancels startup. It has no effect once the process is running.</param>
+    /// <returns>The running process, which is terminated when you dispose it or the client disconnects.</returns>
     /// <exception cref="SwarmException">
-    /// The task does not run, its node does not support this, the program cannot start, the client may only read, or the call failed.
+    /// The task is not running, its node does not support exec, the process cannot start, the client is read-only, or the call failed.
     /// </exception>
     public virtual Task<TaskExec> ExecAsync(
         string id,
@@ -94,16 +90,16 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
     }
 
     /// <summary>
-    /// Measures how much CPU time and memory running tasks use. The nodes measure only while somebody reads, so the first report
-    /// needs a few seconds.
+    /// Streams the CPU and memory usage of running tasks. Nodes sample only while a client is reading, so the first report takes a few
+    /// seconds.
     /// </summary>
-    /// <param name="selection">The ids of services, nodes or tasks. Default: all tasks.</param>
+    /// <param name="selection">The service, node or task IDs to report on. Default: all tasks.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>
-    /// A report every 2 s by default. Each report contains the latest values of all selected tasks. The stream ends only with an error or
-    /// when the caller stops reading.
+    /// A report with the latest values for all selected tasks, every 2 seconds by default. The stream continues until an error occurs or
+    /// the caller stops reading.
     /// </returns>
-    /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a change of the leader.</exception>
+    /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a leader change.</exception>
     public virtual IAsyncEnumerable<UsageReport> ReadUsageAsync(
         ReadUsageRequest? selection = null,
         CancellationToken cancellationToken = default
@@ -117,16 +113,14 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
         return new CallRetry(Calls.Time).ReadAsync(Open, cancellationToken);
     }
 
-    /// <summary>
-    /// Watches tasks. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
-    /// </summary>
-    /// <param name="service">The id or name of a service. Default: the tasks of all services.</param>
-    /// <param name="node">The id or name of a node. A task appears when it is assigned to this node. Default: all nodes.</param>
-    /// <param name="options">The options. Default: all default values, which first report all existing tasks.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
+    /// <summary>Watches tasks. The watch resumes after a lost connection or leader change without missing or duplicating changes.</summary>
+    /// <param name="service">The ID or name of a service to filter by. Default: all services.</param>
+    /// <param name="node">The ID or name of a node to filter by. Tasks appear once they are assigned to it. Default: all nodes.</param>
+    /// <param name="options">The watch options. By default, existing tasks are reported first.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">
-    /// The service or node does not exist, or no manager was reachable for too long.
+    /// The service or node does not exist, or the managers were unreachable for too long.
     /// </exception>
     public virtual IAsyncEnumerable<ObjectChange<ClusterTask>> WatchAsync(
         string? service = null,

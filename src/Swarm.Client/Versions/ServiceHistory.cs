@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>The specs that a service has now and had before. Immutable and thread-safe.</summary>
+/// <summary>A service's current and previous specs. Immutable and thread-safe.</summary>
 public sealed class ServiceHistory
 {
     private ServiceHistory(Service service, IReadOnlyList<ServiceRevision> revisions, ScalingStatus scaling, ScheduleStatus schedule)
@@ -22,28 +22,30 @@ public sealed class ServiceHistory
     /// <summary>Gets the service.</summary>
     public Service Service { get; }
 
-    /// <summary>Gets the revisions, ordered by number. Do not change them.</summary>
+    /// <summary>Gets the revisions, ordered by number. Do not modify them.</summary>
     public IReadOnlyList<ServiceRevision> Revisions { get; }
 
-    /// <summary>Gets the number of the revision with the current spec. After a rollback, it is not the highest number.</summary>
+    /// <summary>Gets the current revision number. After a rollback, this is not the highest number.</summary>
     public ulong Current { get; }
 
     /// <summary>
-    /// Gets the number of the revision that the service had before its last change. After a rollback, it is higher than
-    /// <see cref="Current"/>. It is equal to <see cref="Current"/> if the service never changed.
+    /// Gets the revision number in effect before the last change. It is higher than <see cref="Current"/> after a rollback, and equals
+    /// <see cref="Current"/> if the service has never changed.
     /// </summary>
     public ulong Previous { get; }
 
-    /// <summary>Gets the last decisions and the problem of automatic scaling. Decisions are not revisions. Do not change them.</summary>
+    /// <summary>
+    /// Gets the recent autoscaling decisions and any current problem. Scaling decisions do not create revisions. Do not modify this object.
+    /// </summary>
     public ScalingStatus Scaling { get; }
 
     /// <summary>
-    /// Gets the next time of a batch job with a schedule, and what became of its last times. Empty for other services. Do not change it.
+    /// Gets a scheduled batch job's next occurrence and recent outcomes, or an empty status for other services. Do not modify it.
     /// </summary>
     public ScheduleStatus Schedule { get; }
 
     /// <summary>Reads the history from stored objects.</summary>
-    /// <param name="resources">The resources of the cluster. Only those of this service are used.</param>
+    /// <param name="resources">The cluster's resources. Those that do not belong to this service are ignored.</param>
     internal static ServiceHistory Of(Service service, IReadOnlyCollection<Resource> resources)
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -58,7 +60,7 @@ public sealed class ServiceHistory
         var records = ChangeRecords.Read(resources).Where(r => r.Record.ObjectId == service.Id).ToList();
         foreach (ServiceRevision revision in revisions)
         {
-            // A service that never changed has no stored revision. Only the record of its creation has the author and the time.
+            // A service that has never changed has no stored revision, so its author and timestamp come from the creation record.
             revision.Author = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) ?? revision.Author;
             revision.RestoredBy = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: true) ?? "";
             revision.CreatedAt ??= records
@@ -71,8 +73,8 @@ public sealed class ServiceHistory
         return new ServiceHistory(service, revisions, scaling, schedule);
     }
 
-    /// <summary>Finds a revision.</summary>
-    /// <exception cref="SwarmException">NotFound: the history does not contain this number.</exception>
+    /// <summary>Gets a revision by number.</summary>
+    /// <exception cref="SwarmException">The revision is not in the history (NotFound).</exception>
     public ServiceRevision Get(ulong number) =>
         Revisions.FirstOrDefault(r => r.Number == number)
         ?? throw new SwarmException(
@@ -81,24 +83,24 @@ public sealed class ServiceHistory
                 + $"its history has the revisions {string.Join(", ", Revisions.Select(static r => r.Number))}"
         );
 
-    /// <summary>Gets the differences between the specs of two revisions.</summary>
-    /// <param name="before">The number of the first revision.</param>
-    /// <param name="after">The number of the second revision.</param>
-    /// <param name="names">The names of secrets, configs and volumes by their ids. See <see cref="SpecDifference.Between"/>.</param>
-    /// <returns>The differences, in the order of the fields. Empty if the specs are equal.</returns>
-    /// <exception cref="SwarmException">NotFound: the history does not contain one of the specs.</exception>
+    /// <summary>Compares the specs of two revisions.</summary>
+    /// <param name="before">The revision number to compare from.</param>
+    /// <param name="after">The revision number to compare to.</param>
+    /// <param name="names">Maps secret, config and volume IDs to names. See <see cref="SpecDifference.Between"/>.</param>
+    /// <returns>The differences in field order, or an empty list if the specs are equal.</returns>
+    /// <exception cref="SwarmException">One of the specs is not in the history (NotFound).</exception>
     public IReadOnlyList<SpecChange> Compare(ulong before, ulong after, IReadOnlyDictionary<string, string>? names = null) =>
         SpecDifference.Between(GetSpec(before), GetSpec(after), names);
 
     private ulong FindPrevious()
     {
-        // If a client wrote the same spec again, the previous spec has the current revision.
+        // If a client resubmitted the same spec, the previous spec maps to the current revision.
         if (ServiceRevisions.FindPrevious(Service, Revisions) is { } previous && previous.Number != Current)
         {
             return previous.Number;
         }
 
-        // An automatic rollback removes the previous spec from the service. The revision that failed is then the newest.
+        // An automatic rollback clears the service's previous spec. In that case, the newest revision is the one that failed.
         return Revisions.Count > 0 && Revisions[^1].Number > Current
             ? Revisions[^1].Number
             : Revisions.LastOrDefault(r => r.Number < Current)?.Number ?? Current;

@@ -3,10 +3,10 @@ using Swarm.Api;
 
 namespace Swarm.Client;
 
-/// <summary>Compares specs field by field, for people. Thread-safe.</summary>
+/// <summary>Produces a human-readable, field-by-field diff of two specs. Thread-safe.</summary>
 /// <remarks>
-/// A value in a list has no name. So a changed value of a list is two differences: the old value is missing, and there is a new value.
-/// Secrets and configs have the name of their first version, so another version is one difference.
+/// List items have no key, so a changed item appears as a removal and an addition. Secrets and configs are keyed by their original name, so
+/// a version change appears as a single difference.
 /// </remarks>
 public static class SpecDifference
 {
@@ -16,9 +16,9 @@ public static class SpecDifference
     /// <param name="before">The old spec.</param>
     /// <param name="after">The new spec.</param>
     /// <param name="names">
-    /// The names of secrets, configs and volumes by their ids. The specs of processes contain only the ids. Default: null, which shows the ids.
+    /// Maps secret, config and volume IDs to names, because process specs contain only IDs. Default: null, which shows the IDs.
     /// </param>
-    /// <returns>The differences, in the order of the fields. Empty if the specs are equal.</returns>
+    /// <returns>The differences in field order, or an empty list if the specs are equal.</returns>
     public static IReadOnlyList<SpecChange> Between(
         ServiceSpec before,
         ServiceSpec after,
@@ -49,7 +49,7 @@ public static class SpecDifference
         return changes;
     }
 
-    // Removes each value once, so that a value that a list contains twice counts twice.
+    // Multiset difference: each value in others cancels only one occurrence, so duplicates count.
     private static string[] Without(IEnumerable<string> values, IEnumerable<string> others)
     {
         List<string> left = [.. others];

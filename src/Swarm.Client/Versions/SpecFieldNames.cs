@@ -3,11 +3,11 @@ using System.ComponentModel;
 
 namespace Swarm.Client.Internal;
 
-/// <summary>Converts the paths of fields to names for people. Thread-safe.</summary>
+/// <summary>Converts field paths to display names. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpecFieldNames
 {
-    // The first match replaces the start of a path. The rest of the path becomes words.
+    // The first matching prefix is replaced with its name, and the rest of the path is split into words.
     private static readonly (string Start, string Name)[] Starts =
     [
         ("annotations.labels", "label"),
@@ -45,7 +45,7 @@ public static class SpecFieldNames
         ["dns_config"] = "DNS",
     };
 
-    /// <summary>Gets the name of a field. Example: <c>task.container.secrets[key]</c> is "secret key".</summary>
+    /// <summary>Gets a field's display name. For example, <c>task.container.secrets[key]</c> becomes "secret key".</summary>
     public static string Of(string path)
     {
         int bracket = path.IndexOf('[', StringComparison.Ordinal);

@@ -10,7 +10,7 @@ using Swarm.Core;
 
 namespace Swarm.Client;
 
-/// <summary>The values of a spec as texts, with the names of their fields.</summary>
+/// <summary>A spec flattened into field paths and formatted values.</summary>
 internal sealed class SpecValues
 {
     private const string EmptyMessage = "set";
@@ -21,20 +21,20 @@ internal sealed class SpecValues
     private readonly List<(string Path, string Value)> _values = [];
     private readonly HashSet<string> _messages = new(StringComparer.Ordinal);
 
-    // Messages without a value, and numbers with the value 0. They count only if the other spec differs there.
+    // Empty messages and zero-valued fields, which are reported only where the other spec differs.
     private readonly HashSet<string> _emptyMessages = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _defaults = new(StringComparer.Ordinal);
 
-    /// <summary>Reads a spec.</summary>
-    /// <param name="names">The names of secrets, configs and volumes by their ids.</param>
+    /// <summary>Flattens a spec.</summary>
+    /// <param name="names">Maps secret, config and volume IDs to names.</param>
     public SpecValues(ServiceSpec spec, IReadOnlyDictionary<string, string> names)
     {
         _names = names;
         Flatten(spec, "");
     }
 
-    /// <summary>Gets the values to compare with another spec, by the names of their fields.</summary>
-    /// <returns>The values in the order of the fields. Default values are included where the other spec has another value.</returns>
+    /// <summary>Gets the values to compare with another spec, keyed by field path.</summary>
+    /// <returns>The values in field order, plus defaults for fields that only the other spec sets.</returns>
     public ILookup<string, string> GetValues(SpecValues other)
     {
         HashSet<string> set = [.. _values.Select(static v => v.Path)];
@@ -107,7 +107,7 @@ internal sealed class SpecValues
         }
     }
 
-    // Most fields do not record whether they are set. Then the default value means that they are not.
+    // Most protobuf fields do not track presence, so a default value means the field is unset.
     private static bool IsDefault(object value) =>
         value switch
         {
@@ -117,7 +117,7 @@ internal sealed class SpecValues
             _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) == 0,
         };
 
-    // The texts are exact, because two different values must not look equal.
+    // Format without rounding, so that different values never look equal.
     private static string FormatAmount(string path, long value)
     {
         if (path.EndsWith(".nano_cpus", StringComparison.Ordinal))
@@ -157,14 +157,18 @@ internal sealed class SpecValues
         };
 }
 
-/// <summary>Describes the secrets, configs and volumes in a spec. All versions of a secret have the same field, but other values.</summary>
+/// <summary>
+/// Describes the secrets, configs and volumes in a spec. All versions of a secret share a field path and differ only in value.
+/// </summary>
 internal static class SpecReferences
 {
     /// <summary>Describes a reference.</summary>
-    /// <param name="item">An element of a list in a spec.</param>
-    /// <param name="prefix">The path of the message with the list, with a dot at its end.</param>
-    /// <param name="names">The names of secrets, configs and volumes by their ids.</param>
-    /// <returns>The field and the value, for example "task.secrets[password]" and "password.v2". Null if it is not a reference.</returns>
+    /// <param name="item">An item from a repeated field in a spec.</param>
+    /// <param name="prefix">The path of the containing message, with a trailing dot.</param>
+    /// <param name="names">Maps secret, config and volume IDs to names.</param>
+    /// <returns>
+    /// The field path and value, such as "task.secrets[password]" and "password.v2", or null if the item is not a reference.
+    /// </returns>
     public static (string Path, string Value)? Describe(object item, string prefix, IReadOnlyDictionary<string, string> names)
     {
         switch (item)
@@ -190,7 +194,7 @@ internal static class SpecReferences
     private static string GetPath(string prefix, ResourceType type, string name) =>
         $"{prefix}{type.ToString().ToLowerInvariant()}s[{GetFirstName(name)}]";
 
-    // The usual file has the name of the first version. Everybody can read it.
+    // Omits the defaults: a root-owned, world-readable file named after the first version.
     private static string Describe(string name, FileTarget? file)
     {
         string target = file is null || file.Name == GetFirstName(name) ? "" : ":" + file.Name;

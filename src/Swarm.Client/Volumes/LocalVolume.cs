@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>A named volume on the disk of one node. A volume with the same name on another node has other data. Immutable.</summary>
-/// <param name="Name">The name of the volume.</param>
-/// <param name="NodeId">The id of the node. The node can have left the cluster.</param>
-/// <param name="Node">The name of the node.</param>
-/// <param name="Slots">The slots whose data is here, such as <c>db.1</c>, also if they have no task now. Can be empty.</param>
+/// <summary>A named volume on one node's disk. Volumes with the same name on different nodes hold separate data. Immutable.</summary>
+/// <param name="Name">The volume name.</param>
+/// <param name="NodeId">The node ID. The node may have left the cluster.</param>
+/// <param name="Node">The node name.</param>
+/// <param name="Slots">
+/// The slots that store data in this volume, such as <c>db.1</c>, even if they currently have no task. May be empty.
+/// </param>
 public sealed record LocalVolume(string Name, string NodeId, string Node, IReadOnlyList<string> Slots)
 {
     /// <summary>Gets whether the node is DOWN, or has left the cluster.</summary>

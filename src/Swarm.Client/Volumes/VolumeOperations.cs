@@ -11,10 +11,10 @@ using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Reads and changes cluster volumes, and lists local volumes. Thread-safe.</summary>
+/// <summary>Manages cluster volumes and lists local volumes. Thread-safe.</summary>
 public class VolumeOperations : ObjectOperations<Volume, Filters>
 {
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected VolumeOperations()
         : this(TestDoubles.Calls) { }
 
@@ -22,15 +22,17 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         : base(calls, ObjectKind.Volume) { }
 
     /// <summary>Creates a volume.</summary>
-    /// <param name="spec">The spec of the volume, for example from <see cref="Swarm.Core.VolumeBuilder.Create"/>.</param>
-    /// <param name="cancellationToken">Cancels the call. The volume can still be created.</param>
-    /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
+    /// <param name="spec">The volume spec, for example from <see cref="Swarm.Core.VolumeBuilder.Create"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The volume may still be created.</param>
+    /// <returns>The new volume object. The storage plugin provisions it in the background.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The spec is invalid, the name is already in use, or the call failed.</exception>
     public virtual async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
         (await CallAsync(Control.CreateVolumeAsync(new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
 
-    /// <summary>Lists the named volumes on the disks of the nodes, also those that no task uses.</summary>
-    /// <remarks>Nodes report them every 20 s. Docker's own agent reports none, so only the volumes of its tasks are listed.</remarks>
+    /// <summary>Lists the named volumes on each node's disk, including unused ones.</summary>
+    /// <remarks>
+    /// Nodes report their volumes every 20 seconds. Docker's agent does not, so only the volumes its tasks use are listed.
+    /// </remarks>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The volumes, ordered by name and node.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
@@ -82,7 +84,8 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
             ? later.Id
             : location.NodeId;
 
-    // At zero replicas, each slot can return. After a step down, a service that only prefers its nodes can have any slots.
+    // Any slot can come back in a service scaled to zero. After a scale-down, a service that is not pinned to its data can keep slot
+    // numbers above its replica count.
     private static bool HasSlot(ServiceSpec service, DataLocation location) =>
         service.Annotations.Name == location.Service
         && LocalVolumes.GetSources(service.Task).Contains(location.Source)
@@ -92,7 +95,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
             && LocalVolumes.MustStay(service, location.Source)
         );
 
-    /// <summary>Lists where the data of one service is, by its name. Null selects all services.</summary>
+    /// <summary>Lists the data locations of the named service, or of all services if the name is null.</summary>
     internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken)
     {
         var request = new ListResourcesRequest { Filters = new() { IdPrefixes = { DataLocationRecords.GetPrefix(service) } } };
@@ -101,14 +104,14 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
     }
 
     /// <summary>
-    /// Changes the labels or the availability of a volume. Other settings cannot change. If another client changes the volume at the same
-    /// time, the method reads it again and retries, up to 20 times in total.
+    /// Updates a volume's labels or availability; its other settings are immutable. If a concurrent update conflicts, rereads the volume
+    /// and retries, for up to 20 attempts.
     /// </summary>
-    /// <param name="id">The id of the volume.</param>
-    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="id">The volume ID.</param>
+    /// <param name="change">A callback that modifies the spec in place. It may be called more than once.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The volume as stored.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
+    /// <returns>The updated volume.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The new spec is invalid, or the call failed.</exception>
     public virtual Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default) =>
         ChangeAsync(
             id,
@@ -127,14 +130,14 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
             cancellationToken
         );
 
-    /// <summary>Removes a volume. The storage plugin then deletes it with its data.</summary>
-    /// <param name="id">The id of the volume.</param>
+    /// <summary>Removes a volume. The storage plugin then deletes the volume and its data.</summary>
+    /// <param name="id">The volume ID.</param>
     /// <param name="force">
-    /// True to remove only the object, also if tasks still use the volume. The storage plugin keeps the volume and its data. Use this if
-    /// the plugin no longer exists. Default: false.
+    /// Whether to remove only the cluster object, even if tasks are still using it. The underlying volume and its data are kept. Use this
+    /// if the storage plugin no longer exists. Default: false.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the removal is stored.</returns>
+    /// <returns>A task that completes when the removal is committed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist or is in use, or the call failed.</exception>
     public virtual Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
         CallAsync(
@@ -142,14 +145,14 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         );
 
     /// <summary>
-    /// Watches volumes. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
+    /// Watches volumes. The watch resumes after a lost connection or leader change without missing or duplicating changes.
     /// </summary>
-    /// <param name="volume">The id or name of the only volume to watch. Default: all volumes.</param>
-    /// <param name="namePrefix">The first characters of the names. Default: all names.</param>
-    /// <param name="options">The options. Default: all default values, which first report all existing volumes.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or no manager was reachable for too long.</exception>
+    /// <param name="volume">The ID or name of a single volume to watch. Default: all volumes.</param>
+    /// <param name="namePrefix">A name prefix to filter by. Default: all names.</param>
+    /// <param name="options">The watch options. By default, existing volumes are reported first.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
+    /// <returns>A stream of changes that continues until an error occurs or the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or the managers were unreachable for too long.</exception>
     public virtual IAsyncEnumerable<ObjectChange<Volume>> WatchAsync(
         string? volume = null,
         string? namePrefix = null,

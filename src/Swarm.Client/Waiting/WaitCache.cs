@@ -57,7 +57,7 @@ internal sealed class WaitCache(
     /// <summary>Replaces the objects with the current cluster state.</summary>
     public async Task ReadAsync(CancellationToken cancellationToken)
     {
-        // The client only waits for a restarting manager shortly after a response, but a wait can be idle for much longer.
+        // The client waits out a manager restart only if it had a recent response. A wait can be idle for much longer, so retry here.
         var retry = new CallRetry(calls.Time, wasConnected: true);
         IEnumerable<IStoreObject>? objects = null;
         while (objects is null)
@@ -125,7 +125,7 @@ internal sealed class WaitCache(
         {
             _next = ReceiveAsync(cancellationToken);
 
-            // The first message has no events. It confirms the watch, which has missed any changes since the last read.
+            // The first message is empty and confirms the watch. Reread to pick up changes made before the watch opened.
             if (message.Events.Count == 0)
             {
                 return false;
@@ -191,7 +191,7 @@ internal sealed class WaitCache(
     // Returns null if the watch cannot be opened, or has failed or been canceled.
     private async Task<WatchMessage?> ReceiveAsync(CancellationToken cancellationToken)
     {
-        // Close releases the count, even if it was over the limit.
+        // Close decrements the count, even if it was over the limit.
         if (_next is null && calls.AddWaitWatches(1) > MaxWatches)
         {
             return null;

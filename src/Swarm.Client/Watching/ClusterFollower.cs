@@ -6,22 +6,22 @@ using Swarm.Core;
 namespace Swarm.Client.Internal;
 
 /// <summary>
-/// Copies nodes, services and tasks from the managers to an <see cref="IClusterCopy"/>. If a watch ends, the copy keeps its state, and the
-/// follower tries again after a delay that doubles.
+/// Mirrors nodes, services and tasks into an <see cref="IClusterCopy"/>. If a watch is interrupted, the copy keeps its state while the
+/// watch is retried with exponential backoff.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class ClusterFollower(SwarmClient client, TimeProvider time, TimeSpan minDelay, TimeSpan maxDelay)
 {
-    /// <summary>The number of kinds of objects: nodes, services and tasks.</summary>
+    /// <summary>The number of object kinds watched: nodes, services and tasks.</summary>
     public const int Kinds = 3;
 
-    /// <summary>Gets the client of the cluster.</summary>
+    /// <summary>Gets the cluster client.</summary>
     protected SwarmClient Client => client;
 
     /// <summary>Gets the clock.</summary>
     protected TimeProvider Time => time;
 
-    /// <summary>Follows the cluster. Completes after <paramref name="stop"/>.</summary>
+    /// <summary>Keeps the copy in sync until <paramref name="stop"/> is canceled.</summary>
     public virtual Task RunAsync(CancellationToken stop) =>
         Task.WhenAll(
             FollowAsync(options => client.Nodes.WatchAsync(options: options, cancellationToken: stop), stop),
@@ -32,13 +32,13 @@ public abstract class ClusterFollower(SwarmClient client, TimeProvider time, Tim
     /// <summary>Creates the options for the next watch.</summary>
     protected virtual ObjectWatchOptions CreateOptions() => new();
 
-    /// <summary>Changes the copy. The watches of the three kinds call the methods at the same time.</summary>
+    /// <summary>Applies a change to the copy. The three watches call this and the other callbacks concurrently.</summary>
     protected abstract void Apply(Action<IClusterCopy> change);
 
-    /// <summary>Reports that the copy contains all objects of a kind.</summary>
+    /// <summary>Called once the copy contains all objects of a kind.</summary>
     protected abstract void OnListed(string kind);
 
-    /// <summary>Reports the end of the watch of a kind. Without an error, the manager ended it.</summary>
+    /// <summary>Called when the watch for a kind stops. The error is null if the manager closed the watch.</summary>
     protected abstract void OnEnded(string kind, string? error);
 
     private async Task FollowAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch, CancellationToken stop)
@@ -63,7 +63,7 @@ public abstract class ClusterFollower(SwarmClient client, TimeProvider time, Tim
 
             OnEnded(typeof(T).Name, error);
 
-            // This wait ends without an exception after the stop.
+            // WhenAny keeps the delay from throwing on cancellation.
             await Task.WhenAny(Task.Delay(delay.Next(), time, stop));
         }
     }
@@ -71,7 +71,7 @@ public abstract class ClusterFollower(SwarmClient client, TimeProvider time, Tim
     private async Task ReadAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch)
         where T : class, IStoreObject
     {
-        // A new watch does not report objects that were removed since the last one.
+        // A new watch does not report removals that happened while disconnected, so collect the existing IDs and prune the rest.
         HashSet<string>? existing = new(StringComparer.Ordinal);
         ObjectWatchOptions options = CreateOptions();
         options.ExistingReported = () =>

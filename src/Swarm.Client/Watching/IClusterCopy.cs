@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client.Internal;
 
-/// <summary>A copy of the nodes, services and tasks of a cluster.</summary>
+/// <summary>A local copy of a cluster's nodes, services and tasks.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClusterCopy
 {
@@ -15,7 +15,7 @@ public interface IClusterCopy
     /// <summary>Removes an object from the copy.</summary>
     void Remove(IStoreObject o);
 
-    /// <summary>Removes all objects of one kind that are not in a complete list.</summary>
+    /// <summary>Removes every object of the given type whose ID is not in the set.</summary>
     void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject;
 }

@@ -7,12 +7,12 @@ public enum ObjectChangeKind
     /// <summary>The object already existed when the watch started.</summary>
     Existing,
 
-    /// <summary>The object was created, or it now matches the filters of the watch.</summary>
+    /// <summary>The object was created, or started matching the watch's filters.</summary>
     Created,
 
     /// <summary>The object was updated.</summary>
     Updated,
 
-    /// <summary>The object was removed. It never returns.</summary>
+    /// <summary>The object was permanently removed.</summary>
     Removed,
 }

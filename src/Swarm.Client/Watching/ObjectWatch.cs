@@ -5,14 +5,14 @@ using Swarm.Client.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Starts watches for all kinds of objects.</summary>
+/// <summary>Starts a watch for any object kind.</summary>
 internal static class ObjectWatch
 {
     /// <summary>Watches objects.</summary>
     /// <param name="calls">Sends the calls.</param>
-    /// <param name="find">Finds the objects that the filters name. Called once, when the caller starts to read.</param>
-    /// <param name="options">The options. Null for the defaults.</param>
-    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <param name="find">Resolves the filters to a watch scope. Called once, when enumeration starts.</param>
+    /// <param name="options">The watch options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the watch.</param>
     public static IAsyncEnumerable<ObjectChange<T>> WatchAsync<T>(
         ApiCalls calls,
         Func<CancellationToken, Task<WatchScope<T>>> find,
@@ -43,7 +43,7 @@ internal static class ObjectWatch
                 yield return change;
             }
 
-            // The first result of the reader contains the complete list.
+            // The reader's first batch contains all existing objects.
             existingReported?.Invoke();
             existingReported = null;
         }
@@ -51,10 +51,10 @@ internal static class ObjectWatch
 }
 
 /// <summary>The objects that a watch reports.</summary>
-/// <param name="Kind">The kind of the objects.</param>
-/// <param name="Filters">The filters for the events. An event must match all of them.</param>
+/// <param name="Kind">The object kind.</param>
+/// <param name="Filters">The event filters, all of which must match.</param>
 /// <param name="ListAsync">Lists the matching objects.</param>
-/// <param name="NamePrefix">The first characters of the names. Empty for all names.</param>
+/// <param name="NamePrefix">The name prefix, or an empty string to match all names.</param>
 internal sealed record WatchScope<T>(
     ObjectKind Kind,
     IReadOnlyList<SelectBy> Filters,
@@ -63,10 +63,12 @@ internal sealed record WatchScope<T>(
 )
     where T : class, IStoreObject
 {
-    /// <summary>Gets all kinds of the objects. Default: only <see cref="Kind"/>.</summary>
+    /// <summary>Gets the object kinds to watch. Default: only <see cref="Kind"/>.</summary>
     public IReadOnlyList<ObjectKind> Kinds { get; init; } = [Kind];
 
-    /// <summary>Gets whether the name of an object matches. The filter for events ignores case, but lists do not.</summary>
+    /// <summary>
+    /// Checks an object's name against the prefix. This check is case-sensitive, like list filters but unlike event filters.
+    /// </summary>
     /// <returns>True if the name matches.</returns>
     public bool Contains(T o) => o.Name.StartsWith(NamePrefix, StringComparison.Ordinal);
 }

@@ -11,14 +11,14 @@ public sealed class ObjectWatchOptions
     public bool IncludeExisting { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets how long the watch tries to connect again after it has lost its manager. After this time, it ends with the last error.
-    /// Must be greater than 0. Default: 5 minutes.
+    /// Gets or sets how long the watch tries to reconnect to a manager before failing with the last error. Must be positive. Default: 5
+    /// minutes.
     /// </summary>
     public TimeSpan ReconnectTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Gets or sets an action that runs once, after the watch has reported all objects that already exist. It also runs if there are none.
-    /// Until then, the caller has only a part of the state. Default: null.
+    /// Gets or sets a callback that runs once after all existing objects have been reported, even if there are none. Until then, the
+    /// caller's view is incomplete. Default: null.
     /// </summary>
     public Action? ExistingReported { get; set; }
 

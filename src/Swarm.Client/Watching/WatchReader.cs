@@ -9,8 +9,8 @@ using Swarm.Rpc;
 namespace Swarm.Client;
 
 /// <summary>
-/// Reads the changes of a watch. After a lost connection, it continues from the last version. If the manager no longer has the changes
-/// since this version, it lists the objects again and returns the differences. Not thread-safe.
+/// Reads changes from a watch, resuming from the last version after a lost connection. If the manager's history no longer goes back that
+/// far, it relists the objects and returns the differences. Not thread-safe.
 /// </summary>
 internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, ObjectWatchOptions options) : IDisposable
     where T : class, IStoreObject
@@ -29,8 +29,8 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
     private bool _isListed;
 
     /// <summary>Waits for the next changes.</summary>
-    /// <returns>The changes. Can be empty.</returns>
-    /// <exception cref="SwarmException">The watch was rejected, or no manager was reachable for too long.</exception>
+    /// <returns>The changes, possibly none.</returns>
+    /// <exception cref="SwarmException">The watch was rejected, or the managers were unreachable for too long.</exception>
     public async Task<IReadOnlyList<ObjectChange<T>>> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -73,7 +73,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
 
     private AsyncServerStreamingCall<WatchMessage> Open(CancellationToken cancellationToken)
     {
-        // SwarmKit's managers send the first version only with the first change. Without a version, the watch cannot continue.
+        // SwarmKit managers send no version until the first change. Without one, the watch cannot resume and must relist.
         _isListed = _isListed && _version > 0;
         var request = new WatchRequest
         {
@@ -96,7 +96,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
         var changes = new List<ObjectChange<T>>();
         if (!_isListed)
         {
-            // The first message confirms that the watch is open. So each change after this list arrives as an event.
+            // The first message confirms that the watch is open, so any change made after this listing arrives as an event.
             changes.AddRange(_objects.Replace([.. (await scope.ListAsync(cancellationToken)).Where(scope.Contains)]));
             _isListed = true;
         }
@@ -109,7 +109,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
             }
         }
 
-        // If an entry needs several messages, only the last one has the version of the entry.
+        // When a log entry spans several messages, only the last one carries its version.
         if (message.Version is { } version && version.Index != _version)
         {
             _version = version.Index;
@@ -121,7 +121,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
 
     private void PrepareRetry(SwarmException error)
     {
-        // Always try at least one new connection, even if the timeout is very short.
+        // Always try to reconnect at least once, even if the timeout is very short.
         bool isTooLate = _lostSince is { } start && calls.Time.GetElapsedTime(start) >= options.ReconnectTimeout;
         _lostSince ??= calls.Time.GetTimestamp();
         bool isUnavailable =
@@ -131,7 +131,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
                 or SwarmErrorCode.ResourceExhausted
                 or SwarmErrorCode.DeadlineExceeded;
 
-        // Our managers report Aborted if they no longer have all changes since a version. SwarmKit's managers report Internal.
+        // When the resume version is too old, our managers return Aborted and SwarmKit managers return Internal.
         bool isHistoryLost = error.Code is SwarmErrorCode.Aborted or SwarmErrorCode.Internal;
         if (!_objects.IsListed || isTooLate || !(isUnavailable || isHistoryLost))
         {

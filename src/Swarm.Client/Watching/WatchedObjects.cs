@@ -4,27 +4,29 @@ using Swarm.Api;
 namespace Swarm.Client;
 
 /// <summary>
-/// The objects that a watch has reported. It converts lists and events into changes, so that no change is repeated or missing after a new
-/// connection. Its size is limited by the number of matching objects. A deterministic state machine, not thread-safe.
+/// Tracks the objects a watch has reported, and turns listings and events into changes with no gaps or duplicates across reconnects. Memory
+/// is bounded by the number of matching objects. Deterministic and not thread-safe.
 /// </summary>
-/// <remarks>Each object is first Existing or Created, then Updated any number of times, and at most once Removed.</remarks>
-/// <param name="includeExisting">True to report the objects of the first list.</param>
+/// <remarks>
+/// Each object is reported as Existing or Created, then as Updated any number of times, and finally as Removed at most once.
+/// </remarks>
+/// <param name="includeExisting">Whether to report the objects in the initial listing.</param>
 internal sealed class WatchedObjects<T>(bool includeExisting)
     where T : class, IStoreObject
 {
     private readonly Dictionary<string, T> _objects = new(StringComparer.Ordinal);
 
-    // The objects that the current log entry has changed. After an interruption, a manager sends all events of this entry again.
+    // Objects changed by the current log entry. After an interruption, the manager resends all of that entry's events.
     private readonly HashSet<string> _inEntry = new(StringComparer.Ordinal);
 
-    // The objects that disappeared between two lists. The watch can later send older events of these objects.
+    // Objects that disappeared between two listings. The watch may still deliver stale events for them.
     private HashSet<string> _missing = [];
 
-    /// <summary>Gets whether a complete list was processed.</summary>
+    /// <summary>Gets whether a full listing has been processed.</summary>
     public bool IsListed { get; private set; }
 
-    /// <summary>Processes a complete list of the matching objects. The watch must be open before the list is read.</summary>
-    /// <returns>The differences to the reported objects.</returns>
+    /// <summary>Processes a full listing of the matching objects, which must have been read after the watch opened.</summary>
+    /// <returns>The differences from what has already been reported.</returns>
     public IReadOnlyList<ObjectChange<T>> Replace(IReadOnlyList<T> listed)
     {
         var changes = new List<ObjectChange<T>>();
@@ -51,10 +53,10 @@ internal sealed class WatchedObjects<T>(bool includeExisting)
         return isReported ? changes : [];
     }
 
-    /// <summary>Processes an event of the watch.</summary>
-    /// <param name="action">The kind of the event.</param>
-    /// <param name="o">The object after the event. For a removal, its last state.</param>
-    /// <returns>The change. Null if a list or an event has already contained it.</returns>
+    /// <summary>Processes a watch event.</summary>
+    /// <param name="action">The event kind.</param>
+    /// <param name="o">The object after the event, or its last state if it was removed.</param>
+    /// <returns>The change, or null if an earlier listing or event already covered it.</returns>
     public ObjectChange<T>? Apply(WatchActionKind action, T o)
     {
         if (action != WatchActionKind.WatchActionRemove)
@@ -71,7 +73,7 @@ internal sealed class WatchedObjects<T>(bool includeExisting)
         return new ObjectChange<T>(ObjectChangeKind.Removed, o);
     }
 
-    /// <summary>Ends a log entry. The watch never sends its events again.</summary>
+    /// <summary>Marks the current log entry as complete. Its events will not be resent.</summary>
     public void EndEntry() => _inEntry.Clear();
 
     private ObjectChange<T>? Put(T o)
@@ -79,11 +81,11 @@ internal sealed class WatchedObjects<T>(bool includeExisting)
         bool isInEntry = _inEntry.Contains(o.Id);
         if (!_objects.TryGetValue(o.Id, out T? previous))
         {
-            // Ids are used only once. So an object that the entry has removed cannot return.
+            // IDs are never reused, so an object that this log entry removed must not reappear.
             return isInEntry ? null : Store(o, null);
         }
 
-        // An entry can change an object twice. Both changes have the same version.
+        // A log entry can change an object twice, giving both changes the same version.
         bool isNewer = VersionOf(o) > VersionOf(previous) || (isInEntry && !o.Equals(previous));
         return isNewer ? Store(o, previous) : null;
     }

@@ -5,17 +5,17 @@ using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts the container of a service.</summary>
+/// <summary>Converts a Compose service's container settings.</summary>
 internal static class ContainerConverter
 {
     private const string AllCapabilities = "ALL";
 
-    /// <summary>Converts a container.</summary>
-    /// <param name="service">The long form of the service.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <summary>Builds the container spec.</summary>
+    /// <param name="service">The normalized service definition.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Reads files.</param>
-    /// <param name="target">The spec of the service. It receives the container.</param>
-    /// <exception cref="Swarm.Core.SwarmException">A value is not valid.</exception>
+    /// <param name="target">The service spec to add the container to.</param>
+    /// <exception cref="Swarm.Core.SwarmException">A value is invalid.</exception>
     public static void Apply(ComposeMap service, StackNames names, ComposeScope scope, ServiceSpec target)
     {
         ComposeMap? limits = service.Map("deploy")?.Map("resources")?.Map("limits");
@@ -37,7 +37,7 @@ internal static class ContainerConverter
             StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period")),
             Isolation = service.Word("isolation", Isolation.Default),
 
-            // The address can also be "host-gateway", so it is not checked.
+            // The address is not validated, because it may be "host-gateway".
             Hosts = { service.Texts("extra_hosts").Select(SpecText.ToHostLine) },
             DnsConfig = ConvertDns(service),
             OomScoreAdj = service.Parse("oom_score_adj", ComposeText.ParseSigned, 0L),
@@ -75,9 +75,9 @@ internal static class ContainerConverter
         SetSecurity(service, spec, names, scope);
     }
 
-    /// <summary>Gets the environment variables of a service, in ordinal order.</summary>
-    /// <param name="service">The long form of the service.</param>
-    /// <returns>NAME=VALUE. Only NAME if the variable has no value.</returns>
+    /// <summary>Gets a service's environment variables in ordinal order.</summary>
+    /// <param name="service">The normalized service definition.</param>
+    /// <returns>NAME=VALUE entries, or just NAME for a variable with no value.</returns>
     public static IEnumerable<string> GetEnvironment(ComposeMap service) =>
         (service.Map("environment")?.Entries ?? [])
             .Select(static e => e.Value.IsNull ? e.Key : $"{e.Key}={((ComposeScalar)e.Value).Text}")
@@ -145,13 +145,13 @@ internal static class ContainerConverter
         builder.ChangeHealthCheck(command: null, Time("interval"), Time("timeout"), retries, Time("start_period"), Time("start_interval"));
         builder.Change(spec => spec.Healthcheck.Test.AddRange(isDisabled ? [ContainerBuilder.NoTest] : check.Texts("test")));
 
-        // Docker stores 0 for missing times.
+        // Docker stores unset durations as 0.
         TimeSpan Time(string key) => values.Time(key) ?? TimeSpan.Zero;
     }
 
     private static void SetLimits(ComposeMap service, ContainerBuilder builder)
     {
-        // A capability that is added and removed is added.
+        // If a capability appears in both lists, cap_add wins.
         Array.ForEach(Normalize(service.Texts("cap_drop")), name => builder.DropCapability(name));
         Array.ForEach(Normalize(service.Texts("cap_add")), name => builder.AddCapability(name));
         foreach (ComposeEntry entry in (service.Map("ulimits")?.Entries ?? []).OrderBy(static e => e.Key, StringComparer.Ordinal))
@@ -192,7 +192,7 @@ internal static class ContainerConverter
             string place = ((ComposeScalar)source.Value).Text;
             if (source.Key == "config")
             {
-                // The node reads this config. The container gets no file with it.
+                // This config is read by the node rather than mounted in the container.
                 place = names.GetName(source.At, "config", place);
                 spec.Configs.Add(new ConfigReference { ConfigName = place, Runtime = new RuntimeTarget() });
             }

@@ -5,17 +5,17 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts the key <c>depends_on</c> to the label for the start order. <c>docker stack deploy</c> ignores this key.</summary>
+/// <summary>Converts <c>depends_on</c>, which <c>docker stack deploy</c> ignores, to the start order label.</summary>
 internal static class DependencyConverter
 {
     private const string Key = "depends_on";
 
-    /// <summary>Sets the label of all services that start after others.</summary>
-    /// <param name="services">The keys and the long forms of all services.</param>
-    /// <param name="specs">Their specs, in the same order. They change.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <summary>Sets the start order label on each service that has dependencies.</summary>
+    /// <param name="services">The key and normalized definition of each service.</param>
+    /// <param name="specs">The specs to modify, in the same order.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Collects warnings.</param>
-    /// <exception cref="SwarmException">A service is missing, or services wait for each other.</exception>
+    /// <exception cref="SwarmException">A dependency is undefined or circular.</exception>
     public static void Apply(IReadOnlyList<ComposeEntry> services, IReadOnlyList<ServiceSpec> specs, StackNames names, ComposeScope scope)
     {
         Dictionary<string, ServiceSpec> specOf = services
@@ -50,7 +50,7 @@ internal static class DependencyConverter
                 first.Add(names.Scope(dependency.Key) + (mustComplete ? StartOrder.CompletionSuffix : ""));
             }
 
-            // A label in the file has priority.
+            // An explicit label in the file takes precedence.
             if (first.Count > 0)
             {
                 specOf[service.Key].Annotations.Labels.TryAdd(StartOrder.Label, StartOrder.Format(first));
@@ -58,7 +58,7 @@ internal static class DependencyConverter
         }
     }
 
-    // Docker Compose restarts no service by default. In a cluster, the tasks of a service start again when they end.
+    // Unlike Docker Compose, a cluster restarts exited tasks by default. Default to on-failure so that the dependency can complete.
     private static void RequireEnd(ComposeEntry dependency, ServiceSpec spec, ComposeScope scope)
     {
         spec.Task.Restart ??= new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.OnFailure };
@@ -73,7 +73,7 @@ internal static class DependencyConverter
 
     private static IReadOnlyList<ComposeEntry> GetDependencies(ComposeEntry service) => ((ComposeMap)service.Value).Map(Key)?.Entries ?? [];
 
-    // Removes all services that need no other service, or that no other service needs. The remaining services need each other.
+    // Repeatedly prune services that have no dependencies or no dependents. If any remain, there is a cycle.
     private static void RequireNoCircle(IReadOnlyList<ComposeEntry> services)
     {
         int count;

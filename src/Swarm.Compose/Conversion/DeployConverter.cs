@@ -5,14 +5,14 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts the section <c>deploy</c> of a service: its mode, resources, placement, restarts and updates.</summary>
+/// <summary>Converts a service's <c>deploy</c> section: mode, resources, placement, and restart and update policies.</summary>
 internal static class DeployConverter
 {
-    /// <summary>Sets the policies of a service.</summary>
-    /// <param name="service">The long form of the service.</param>
-    /// <param name="deploy">Its section <c>deploy</c>.</param>
-    /// <param name="spec">The spec. It changes.</param>
-    /// <exception cref="Swarm.Core.SwarmException">A value is not valid.</exception>
+    /// <summary>Applies the deployment settings to a service spec.</summary>
+    /// <param name="service">The normalized service definition.</param>
+    /// <param name="deploy">The service's <c>deploy</c> section.</param>
+    /// <param name="spec">The service spec to modify.</param>
+    /// <exception cref="Swarm.Core.SwarmException">A value is invalid.</exception>
     public static void Apply(ComposeMap service, ComposeMap deploy, ServiceSpec spec)
     {
         var builder = new ServiceBuilder(spec);
@@ -53,14 +53,14 @@ internal static class DeployConverter
         config.Parallelism = section.Parse("parallelism", ComposeText.ParseNumber, config.Parallelism);
         config.Delay = GoDuration.ToMessage(section.Time("delay") ?? TimeSpan.Zero);
 
-        // As in Docker, 0 means the default time.
+        // As in Docker, 0 selects the default monitor period.
         config.Monitor = section.Time("monitor") is { Ticks: not 0 } monitor ? GoDuration.ToMessage(monitor) : null;
         config.MaxFailureRatio = section.Parse("max_failure_ratio", SpecText.ParseRatio, config.MaxFailureRatio);
         config.FailureAction = section.Word("failure_action", config.FailureAction);
         config.Order = section.Word("order", config.Order);
     }
 
-    // The key "restart" is for containers on one machine. It has an effect if there is no policy for the cluster.
+    // The "restart" key is meant for standalone containers, so it applies only if deploy.restart_policy is absent.
     private static void SetRestart(ComposeMap? policy, string restart, ServiceBuilder builder)
     {
         if (policy is not null)

@@ -7,18 +7,18 @@ using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts the mounts of containers.</summary>
+/// <summary>Converts container mounts.</summary>
 internal static class MountConverter
 {
     private const string Kind = "volume";
     private const string EngineSocket = "/var/run/docker.sock";
 
     /// <summary>Converts a mount.</summary>
-    /// <param name="mount">The long form of the mount.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <param name="mount">The normalized mount definition.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Collects warnings.</param>
     /// <returns>The mount for the spec.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The file does not define the volume, or an option belongs to another type.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">The volume is undefined, or an option does not apply to the mount type.</exception>
     public static Mount Convert(ComposeMap mount, StackNames names, ComposeScope scope)
     {
         if (mount.Find("type") is ComposeScalar { Text: "image" } image)
@@ -69,7 +69,7 @@ internal static class MountConverter
                 };
                 break;
             case MountType.Bind or MountType.Npipe when mount.Map("bind") is { } options:
-                // An empty mapping has the same meaning as no options.
+                // An empty mapping is equivalent to no options.
                 Mount.Types.BindOptions bind = ConvertBind(options);
                 converted.BindOptions = bind.Equals(new Mount.Types.BindOptions()) ? null : bind;
                 break;
@@ -79,9 +79,9 @@ internal static class MountConverter
     }
 
     /// <summary>Gets the name of a cluster volume.</summary>
-    /// <param name="mount">The long form of a mount of the type <c>cluster</c>.</param>
-    /// <param name="names">The names of the stack.</param>
-    /// <returns>The name in the cluster, or <c>group:NAME</c> for any volume of a group.</returns>
+    /// <param name="mount">The normalized definition of a <c>cluster</c> mount.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
+    /// <returns>The volume's name in the cluster, or <c>group:NAME</c> for any volume in a group.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The file does not define the volume.</exception>
     public static string GetClusterVolume(ComposeMap mount, StackNames names)
     {

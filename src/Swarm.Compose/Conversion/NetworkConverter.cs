@@ -5,18 +5,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts networks, and the connections of services to them.</summary>
+/// <summary>Converts networks and service network attachments.</summary>
 internal static class NetworkConverter
 {
     private const string Kind = "network";
     private const string Default = "default";
 
-    // In these networks, services have no names.
+    // These built-in networks do not support service aliases.
     private static readonly string[] _withoutNames = [Default, NetworkObjects.Host, NetworkObjects.Bridge, "none"];
 
-    /// <summary>Gets the networks of a service.</summary>
-    /// <param name="service">The long form of the service.</param>
-    /// <returns>The keys of the networks, and the options of the connections. Containers without networks use the network <c>default</c>.</returns>
+    /// <summary>Gets the networks that a service attaches to.</summary>
+    /// <param name="service">The normalized service definition.</param>
+    /// <returns>The network keys and attachment options. A container that lists no networks uses <c>default</c>.</returns>
     public static IReadOnlyList<ComposeEntry> GetNetworks(ComposeMap service)
     {
         if (service.Map("networks") is { Entries.Count: > 0 } networks)
@@ -33,9 +33,9 @@ internal static class NetworkConverter
     }
 
     /// <summary>Finds the definition of a network.</summary>
-    /// <param name="network">The key of the network in a service.</param>
-    /// <param name="names">The names of the stack.</param>
-    /// <returns>The definition. The network <c>default</c> does not need one.</returns>
+    /// <param name="network">The service's entry for the network.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
+    /// <returns>The definition, which is empty for an undeclared <c>default</c> network.</returns>
     /// <exception cref="SwarmException">The file does not define the network.</exception>
     public static ComposeMap Find(ComposeEntry network, StackNames names)
     {
@@ -47,12 +47,12 @@ internal static class NetworkConverter
         return network.Key == Default ? ComposeMap.Empty : names.Find(network.At, Kind, network.Key);
     }
 
-    /// <summary>Connects the tasks of a service to its networks.</summary>
-    /// <param name="key">The key of the service. Other services in the same network find it by this name.</param>
-    /// <param name="service">The long form of the service.</param>
-    /// <param name="spec">The spec of the service. It changes.</param>
-    /// <param name="names">The names of the stack.</param>
-    /// <exception cref="SwarmException">The file does not define a network.</exception>
+    /// <summary>Attaches a service's tasks to its networks.</summary>
+    /// <param name="key">The service key, which other services on the network can use as an alias.</param>
+    /// <param name="service">The normalized service definition.</param>
+    /// <param name="spec">The service spec to modify.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
+    /// <exception cref="SwarmException">A network is undefined.</exception>
     public static void Join(string key, ComposeMap service, ServiceSpec spec, StackNames names)
     {
         IEnumerable<(string Name, ComposeMap Options)> networks = GetNetworks(service)
@@ -71,11 +71,11 @@ internal static class NetworkConverter
     }
 
     /// <summary>Converts a network.</summary>
-    /// <param name="key">The key of the network.</param>
+    /// <param name="key">The network key.</param>
     /// <param name="network">Its definition.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Collects warnings.</param>
-    /// <exception cref="SwarmException">A value is not valid.</exception>
+    /// <exception cref="SwarmException">A value is invalid.</exception>
     public static NetworkSpec Convert(string key, ComposeMap network, StackNames names, ComposeScope scope)
     {
         var spec = new NetworkSpec

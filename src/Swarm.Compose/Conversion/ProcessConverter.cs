@@ -5,14 +5,14 @@ using Swarm.Core;
 namespace Swarm.Compose;
 
 /// <summary>
-/// Converts a service with the key <c>x-swarm-process</c>: its tasks are processes of the operating system, not containers. Docker ignores this
-/// key and runs the image, so one file can have both.
+/// Converts a service with an <c>x-swarm-process</c> key, whose tasks run as OS processes instead of containers. Docker ignores the key and
+/// runs the image, so the same file works for both.
 /// </summary>
 internal static class ProcessConverter
 {
     private const string Key = "x-swarm-process";
 
-    // The image and its command are for Docker. The other keys have the same meaning as for containers.
+    // The image and its command are allowed so that Docker can run the same file. The other keys work as they do for containers.
     private static readonly HashSet<string> _supported = new(StringComparer.Ordinal)
     {
         "image",
@@ -34,14 +34,14 @@ internal static class ProcessConverter
         "profiles",
     };
 
-    /// <summary>Gets whether the tasks of a service are processes.</summary>
-    /// <param name="service">The long form of the service.</param>
+    /// <summary>Determines whether a service's tasks run as processes.</summary>
+    /// <param name="service">The normalized service definition.</param>
     public static bool IsProcess(ComposeMap service) => service.Map(Key) is not null;
 
-    /// <summary>Converts a process.</summary>
-    /// <param name="service">The long form of the service.</param>
-    /// <param name="spec">The spec of the service. It receives the process, and the references to secrets, configs and volumes.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <summary>Builds the process spec.</summary>
+    /// <param name="service">The normalized service definition.</param>
+    /// <param name="spec">The service spec that receives the process and its secret, config and volume references.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Collects warnings.</param>
     /// <exception cref="SwarmException">The command is missing, or the file does not define a secret, config or volume.</exception>
     public static void Apply(ComposeMap service, ServiceSpec spec, StackNames names, ComposeScope scope)
@@ -68,7 +68,7 @@ internal static class ProcessConverter
                 .Command(words[0], words[1..])
                 .Change(process =>
                 {
-                    // A name without a value removes a variable of the image, so it has no meaning here.
+                    // A name without a value unsets an image's variable, which does not apply to a process.
                     process.Env.AddRange(
                         ContainerConverter.GetEnvironment(service).Where(static v => v.Contains('=', StringComparison.Ordinal))
                     );
@@ -84,7 +84,7 @@ internal static class ProcessConverter
         AddVolumes(service, spec.Task, names, scope);
     }
 
-    // Each mount has its own reference, also if two mounts use the same volume. The builder would add only one.
+    // Add one reference per mount, even if two mounts share a volume. The builder would deduplicate them.
     private static void AddVolumes(ComposeMap service, TaskSpec task, StackNames names, ComposeScope scope)
     {
         foreach (ComposeMap mount in service.List("volumes").Cast<ComposeMap>())

@@ -6,17 +6,17 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts secrets and configs, and the files that containers receive from them.</summary>
+/// <summary>Converts secrets and configs, and their file targets in containers.</summary>
 internal static class SecretAndConfigConverter
 {
     private static readonly string[] _sources = ["file", "environment", "content"];
 
     /// <summary>Converts a secret, and reads its data.</summary>
-    /// <param name="key">The key of the secret.</param>
+    /// <param name="key">The secret's key in the file.</param>
     /// <param name="secret">Its definition.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Reads files and variables.</param>
-    /// <exception cref="SwarmException">The data is missing, or a value is not valid.</exception>
+    /// <exception cref="SwarmException">The data is missing, or a value is invalid.</exception>
     public static SecretSpec ToSecret(string key, ComposeMap secret, StackNames names, ComposeScope scope)
     {
         var spec = new SecretSpec
@@ -38,11 +38,11 @@ internal static class SecretAndConfigConverter
     }
 
     /// <summary>Converts a config, and reads its data.</summary>
-    /// <param name="key">The key of the config.</param>
+    /// <param name="key">The config's key in the file.</param>
     /// <param name="config">Its definition.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Reads files and variables.</param>
-    /// <exception cref="SwarmException">The data is missing, or a value is not valid.</exception>
+    /// <exception cref="SwarmException">The data is missing, or a value is invalid.</exception>
     public static ConfigSpec ToConfig(string key, ComposeMap config, StackNames names, ComposeScope scope)
     {
         var spec = new ConfigSpec
@@ -56,11 +56,11 @@ internal static class SecretAndConfigConverter
     }
 
     /// <summary>Gets the secrets or configs of a service, ordered by name.</summary>
-    /// <param name="service">The long form of the service.</param>
+    /// <param name="service">The normalized service definition.</param>
     /// <param name="kind">"secret" or "config".</param>
-    /// <param name="names">The names of the stack.</param>
-    /// <returns>The names in the cluster, and the files in the container.</returns>
-    /// <exception cref="SwarmException">The file does not define the object, or a value is not valid.</exception>
+    /// <param name="names">Resolves object names within the stack.</param>
+    /// <returns>Each object's name in the cluster and its file target in the container.</returns>
+    /// <exception cref="SwarmException">The object is undefined, or a value is invalid.</exception>
     public static IEnumerable<(string Name, FileTarget File)> GetReferences(ComposeMap service, string kind, StackNames names) =>
         service
             .List(kind + "s")

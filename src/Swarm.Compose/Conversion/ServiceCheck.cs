@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Validates the spec of a service, and finds the place in the file for the error.</summary>
+/// <summary>Validates a service spec and maps errors to their location in the Compose file.</summary>
 internal static class ServiceCheck
 {
     private static readonly Dictionary<string, string[]> _places = new (SpecRule Rule, string Place)[]
@@ -36,9 +36,9 @@ internal static class ServiceCheck
     }.ToDictionary(static p => p.Rule.Id, static p => p.Place.Split('.'), StringComparer.Ordinal);
 
     /// <summary>Validates a service.</summary>
-    /// <param name="service">The key and the long form of the service.</param>
+    /// <param name="service">The service's key and normalized definition.</param>
     /// <param name="spec">Its spec.</param>
-    /// <exception cref="SwarmException">The spec is not valid. The message starts with the place of the problem.</exception>
+    /// <exception cref="SwarmException">The spec is invalid. The message starts with the error location.</exception>
     public static void Validate(ComposeEntry service, ServiceSpec spec)
     {
         try

@@ -6,15 +6,15 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts a service of a Compose file to its spec.</summary>
+/// <summary>Converts a Compose service to a service spec.</summary>
 internal static class ServiceConverter
 {
     /// <summary>Converts a service.</summary>
-    /// <param name="entry">The key and the long form of the service.</param>
-    /// <param name="names">The names of the stack.</param>
+    /// <param name="entry">The service's key and normalized definition.</param>
+    /// <param name="names">Resolves object names within the stack.</param>
     /// <param name="scope">Reads files, and collects warnings.</param>
-    /// <returns>The spec. It is not validated yet.</returns>
-    /// <exception cref="SwarmException">A value of the service is not valid.</exception>
+    /// <returns>The unvalidated spec.</returns>
+    /// <exception cref="SwarmException">The service contains an invalid value.</exception>
     public static ServiceSpec Convert(ComposeEntry entry, StackNames names, ComposeScope scope)
     {
         var service = (ComposeMap)entry.Value;
@@ -57,7 +57,7 @@ internal static class ServiceConverter
         }
     }
 
-    // As in Docker, the order in the file does not matter. So another order does not restart the tasks.
+    // As in Docker, sort the ports so that reordering them in the file does not restart tasks.
     private static void Publish(ComposeMap service, ServiceSpec spec)
     {
         IEnumerable<(ComposePosition At, PortPublication Port)> ports = service
@@ -86,7 +86,7 @@ internal static class ServiceConverter
         };
         IPAddress? address = port.Parse<IPAddress?>("host_ip", SpecText.ParseAddress, null);
 
-        // Compose has no keys for the other options, so users set the label themselves.
+        // Compose has no keys for the other publish options, so they come from a label that the user sets.
         PublishOptions options = PublishOptions.Get(service, config);
         return new PortPublication(config, options with { HostAddress = address ?? options.HostAddress });
     }

@@ -5,14 +5,14 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Converts the long form of a Compose file to the specs of a stack.</summary>
+/// <summary>Converts a normalized Compose file to a stack's specs.</summary>
 internal static class StackConverter
 {
     /// <summary>Converts a file.</summary>
-    /// <param name="name">The name of the stack.</param>
-    /// <param name="file">The file, in its long form.</param>
-    /// <param name="scope">Reads the data of secrets and configs, and collects warnings.</param>
-    /// <exception cref="SwarmException">The name or a part of the file is not valid.</exception>
+    /// <param name="name">The stack name.</param>
+    /// <param name="file">The normalized Compose file.</param>
+    /// <param name="scope">Reads secret and config data, and collects warnings.</param>
+    /// <exception cref="SwarmException">The stack name or the file is invalid.</exception>
     public static Stack Convert(string name, ComposeMap file, ComposeScope scope)
     {
         ComposeRules.StackName.Require(SwarmNames.IsServiceName(name), name);
@@ -38,8 +38,8 @@ internal static class StackConverter
         };
     }
 
-    /// <summary>Runs a check, and adds the place to its error.</summary>
-    /// <param name="at">The place of the checked value.</param>
+    /// <summary>Runs a check, adding the source location to any error.</summary>
+    /// <param name="at">The location of the value being checked.</param>
     /// <exception cref="SwarmException">The check failed.</exception>
     public static void Check(ComposePosition at, Action check)
     {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Compose;
 
-/// <summary>Converts bundles of Docker 1.12 (<c>.dab</c>) to Compose files. A bundle is JSON with the images and settings of services.</summary>
+/// <summary>
+/// Converts Docker 1.12 bundles (<c>.dab</c>) to Compose files. A bundle is a JSON document of service images and settings.
+/// </summary>
 internal static class BundleFile
 {
     private const string Extension = ".dab";
@@ -31,7 +33,7 @@ internal static class BundleFile
         }
     );
 
-    // The key of a bundle, and the key of a Compose file with the same meaning.
+    // Maps bundle keys to their Compose equivalents.
     private static readonly (string Key, string Compose)[] _keys =
     [
         ("Image", "image"),
@@ -44,19 +46,19 @@ internal static class BundleFile
         ("Networks", "networks"),
     ];
 
-    /// <summary>Gets whether a file is a bundle.</summary>
+    /// <summary>Determines whether a file is a bundle.</summary>
     /// <returns>True if its name ends with <c>.dab</c>.</returns>
     public static bool IsBundle(string path) => path.EndsWith(Extension, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Converts a bundle.</summary>
     /// <returns>A Compose file with the same services. It contains no variables.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">A key or a value is not valid.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">A key or value is invalid.</exception>
     public static ComposeMap ToCompose(ComposeNode node, ComposeScope scope)
     {
         var bundle = (ComposeMap)_bundle(node, scope)!;
         ComposeMap services = bundle.Map("Services") ?? throw node.Reject("the bundle has no services");
 
-        // In a bundle, services only name their networks.
+        // Bundles reference networks without defining them, so add the definitions.
         var networks = new ComposeMap(node.At, []);
         foreach (string name in services.Entries.SelectMany(static s => ((ComposeMap)s.Value).Texts("networks")))
         {
@@ -74,7 +76,7 @@ internal static class BundleFile
             converted = service.Find(key) is { } value ? converted.With(compose, value) : converted;
         }
 
-        // Docker sets the labels of a bundle for the service and for its containers.
+        // Docker applies bundle labels to both the service and its containers.
         converted = service.Find("Labels") is { } labels ? converted.WithDefault(labels, "deploy", "labels") : converted;
         ComposeNode[] ports =
         [

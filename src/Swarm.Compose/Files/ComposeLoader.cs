@@ -2,8 +2,7 @@
 namespace Swarm.Compose;
 
 /// <summary>
-/// Reads Compose files and everything that they refer to: included files, and services that they extend. The result is one file in its long
-/// form. Not thread-safe.
+/// Loads Compose files, resolves <c>include</c> and <c>extends</c>, and merges the result into one normalized file. Not thread-safe.
 /// </summary>
 internal sealed class ComposeLoader
 {
@@ -19,9 +18,9 @@ internal sealed class ComposeLoader
     private readonly List<string> _loading = [];
 
     /// <summary>Creates a loader.</summary>
-    /// <param name="options">The options of the user.</param>
-    /// <param name="first">The path of the first file. Relative paths in all files of the user start at its directory.</param>
-    /// <param name="stackName">The name of the stack. Null if it is unknown.</param>
+    /// <param name="options">The caller's options.</param>
+    /// <param name="first">The path of the first file. Its directory is the default base for relative paths in all top-level files.</param>
+    /// <param name="stackName">The stack name, or null if unknown.</param>
     public ComposeLoader(ComposeOptions options, string first, string? stackName = null)
     {
         _options = options;
@@ -34,20 +33,20 @@ internal sealed class ComposeLoader
         _scope = new ComposeScope(options, Path.GetFullPath(directory ?? "."), stackName);
     }
 
-    /// <summary>Gets the surroundings of the files, with the warnings.</summary>
+    /// <summary>Gets the parsing context, including the collected warnings.</summary>
     public ComposeScope Scope => _scope;
 
-    /// <summary>Reads files and merges them. Later files have priority.</summary>
-    /// <param name="paths">The paths. At least one.</param>
-    /// <returns>The merged file, with the services of the selected profiles.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">A file is not valid.</exception>
+    /// <summary>Loads and merges files. Later files take precedence.</summary>
+    /// <param name="paths">One or more file paths.</param>
+    /// <returns>The merged file, with services filtered by the selected profiles.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">A file is invalid.</exception>
     public ComposeMap Load(IReadOnlyList<string> paths) =>
         Finish(Merge([.. paths.Select(p => LoadFile(p, p == StandardInput ? p : Path.GetFullPath(p), _scope))]));
 
-    /// <summary>Reads a text instead of a file.</summary>
-    /// <param name="name">The name for error messages.</param>
-    /// <returns>The file, with the services of the selected profiles.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The text is not valid.</exception>
+    /// <summary>Loads a Compose file from a string.</summary>
+    /// <param name="name">The file name to use in error messages.</param>
+    /// <returns>The file, with services filtered by the selected profiles.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The content is invalid.</exception>
     public ComposeMap Load(string name, string text) => Finish(Read(name, text, _scope));
 
     private static ComposeMap Merge(IReadOnlyList<ComposeMap> files) =>
@@ -67,7 +66,7 @@ internal sealed class ComposeLoader
 
     private ComposeMap LoadFile(string name, string path, ComposeScope scope)
     {
-        // With other variables, or in another directory, the same file has another content.
+        // The result depends on the variables and base directory, so reuse a loaded file only if both match.
         if (_loaded.Find(l => l.Path == path && l.Scope.HasSameContent(scope)).File is { } loaded)
         {
             return loaded;
@@ -100,7 +99,7 @@ internal sealed class ComposeLoader
 
     private ComposeMap Include(ComposeMap file, ComposeScope scope)
     {
-        // While the path of a file contains variables, nobody can read the file.
+        // An include with unexpanded variables cannot be loaded, so keep it as is.
         List<ComposeNode> kept = [.. file.List("include").Where(scope.KeepsAny)];
         foreach (ComposeMap entry in file.List("include").OfType<ComposeMap>().Where(e => !scope.KeepsAny(e)))
         {
@@ -140,7 +139,7 @@ internal sealed class ComposeLoader
             throw entry.Reject("the key path is missing");
         }
 
-        // The relative paths of all these files start at the same directory.
+        // All files in this entry resolve relative paths against the same directory.
         string directory = entry.Text("project_directory") is { Length: > 0 } given ? given : GetDirectory(scope.GetPath(files[0].Text));
         ComposeScope own = scope.In(directory, entry.Find("env_file") is null ? null : entry.Texts("env_file").Select(scope.GetPath));
         return Merge([.. files.Select(f => LoadFile(f.Text, scope.GetPath(f.Text), own))]);
@@ -173,7 +172,7 @@ internal sealed class ComposeLoader
 
         string name = extends.Text("service") is { Length: > 0 } given ? given : entry.Key;
 
-        // A service can also name its own file.
+        // extends.file may point to the current file.
         ComposeScalar? path = extends.Find("file") as ComposeScalar;
         bool isOther = path is not null && (_loading.Count == 0 || scope.GetPath(path.Text) != _loading[^1]);
         string[] names = [.. chain, entry.Key];
@@ -182,7 +181,7 @@ internal sealed class ComposeLoader
         ComposeEntry found = others.Entries.FirstOrDefault(e => e.Key == name)
             ?? throw ComposeRules.Undefined.Rejection(extends.At, "service", name);
 
-        // Services of another file are already complete. The profiles of the other service only decide about that service.
+        // Services loaded from another file are already resolved. Profiles are not inherited from the base service.
         ComposeNode complete = isOther ? found.Value : Extend(found, services, scope, names);
         return ComposeMerger.Merge(((ComposeMap)complete).Without("profiles"), service.Without("extends"));
     }

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Compose;
 
-/// <summary>Merges the long forms of two files. The Compose specification defines the rules.</summary>
+/// <summary>Merges two normalized files according to the Compose specification.</summary>
 /// <remarks>
-/// Mappings are merged key by key, and lists are joined. Some lists replace each other: commands and health checks. Ports, mounts, secrets
-/// and configs replace an earlier value for the same port or path.
+/// Mappings are merged key by key and lists are concatenated, except for commands and health check tests, which are replaced. Ports,
+/// mounts, secrets and configs replace an earlier entry with the same port or path.
 /// </remarks>
 internal static class ComposeMerger
 {
     /// <summary>Merges two values.</summary>
-    /// <param name="first">The value of the earlier file.</param>
-    /// <param name="second">The value of the later file. It has priority.</param>
-    /// <param name="key">The key of both values.</param>
+    /// <param name="first">The value from the earlier file.</param>
+    /// <param name="second">The value from the later file, which takes precedence.</param>
+    /// <param name="key">The key that both values appear under.</param>
     /// <returns>The merged value.</returns>
     public static ComposeNode Merge(ComposeNode first, ComposeNode second, string key = "") =>
         (first, second) switch
@@ -24,8 +24,8 @@ internal static class ComposeMerger
             _ => second,
         };
 
-    /// <summary>Removes the values with the tag <c>!reset</c>. They have no effect if no earlier file has their keys.</summary>
-    /// <returns>The value without them.</returns>
+    /// <summary>Strips leftover <c>!reset</c> entries, which had nothing to reset in an earlier file.</summary>
+    /// <returns>The node without those entries.</returns>
     public static ComposeNode RemoveResets(ComposeNode node) =>
         node switch
         {
@@ -81,8 +81,8 @@ internal static class ComposeMerger
         return new ComposeList(first.At, merged, first.Merge);
     }
 
-    // The long form of names is a mapping. Only names with variables that stay as they are remain in a list. Other lists are below x- keys,
-    // where values have no long form.
+    // A list of names normalizes to a mapping unless a name contains an unexpanded variable. Lists under x- keys are excluded because they
+    // are never normalized.
     private static bool HasVariableNames(ComposeList list, string key) =>
         !Shapes.IsFree(key) && list.Items.Any(static i => i is ComposeScalar name && name.Text.Contains('$', StringComparison.Ordinal));
 
@@ -101,11 +101,11 @@ internal static class ComposeMerger
             ),
         };
 
-    // Two values with the same identity exclude each other. Values without an identity are all kept.
+    // An item replaces an earlier one with the same identity. Items with an empty identity are always appended.
     private static string GetIdentity(ComposeNode node, string key) =>
         node switch
         {
-            // The last file has priority, so its place must not change.
+            // The last env file wins, so do not deduplicate, which would change the order.
             _ when key == "env_file" => "",
             ComposeScalar scalar => scalar.Text,
             ComposeMap port when key == "ports" => port.Text("published") is { Length: > 0 } published

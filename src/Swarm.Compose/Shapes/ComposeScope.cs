@@ -5,8 +5,8 @@ using System.Text;
 namespace Swarm.Compose;
 
 /// <summary>
-/// The surroundings of a file that is read: its directory, the variables and the warnings. All files of one stack share the variables and the
-/// warnings. Not thread-safe.
+/// The context for parsing a Compose file: its base directory, variables and warnings. A stack's files share the variables and warnings.
+/// Not thread-safe.
 /// </summary>
 internal sealed class ComposeScope
 {
@@ -17,11 +17,11 @@ internal sealed class ComposeScope
     private readonly Dictionary<string, string> _variables;
     private readonly List<StackWarning> _warnings;
 
-    /// <summary>Creates the surroundings of the first file.</summary>
-    /// <param name="options">The options of the user.</param>
-    /// <param name="directory">The directory for relative paths.</param>
-    /// <param name="stackName">The name of the stack. Null if it is unknown.</param>
-    /// <exception cref="Swarm.Core.SwarmException">A file with variables cannot be read.</exception>
+    /// <summary>Creates the root scope.</summary>
+    /// <param name="options">The caller's options.</param>
+    /// <param name="directory">The base directory for relative paths.</param>
+    /// <param name="stackName">The stack name, or null if unknown.</param>
+    /// <exception cref="Swarm.Core.SwarmException">An env file cannot be read.</exception>
     public ComposeScope(ComposeOptions options, string directory, string? stackName)
     {
         _options = options;
@@ -47,33 +47,33 @@ internal sealed class ComposeScope
         StackName = parent.StackName;
     }
 
-    /// <summary>Gets the directory for relative paths.</summary>
+    /// <summary>Gets the base directory for relative paths.</summary>
     public string Directory { get; }
 
-    /// <summary>Gets the name of the stack. Null if it is unknown.</summary>
+    /// <summary>Gets the stack name, or null if unknown.</summary>
     public string? StackName { get; }
 
-    /// <summary>Gets the warnings of all files, without repetitions.</summary>
+    /// <summary>Gets the distinct warnings from all files.</summary>
     public IReadOnlyList<StackWarning> Warnings => _warnings;
 
-    /// <summary>Creates the surroundings of a file in another directory.</summary>
-    /// <returns>The surroundings, with the same variables and warnings.</returns>
+    /// <summary>Creates a scope for a file in another directory.</summary>
+    /// <returns>A scope that shares this scope's variables and warnings.</returns>
     public ComposeScope In(string directory) => new(this, directory, _variables);
 
-    /// <summary>Creates the surroundings of included files that have variables of their own.</summary>
+    /// <summary>Creates a scope for included files, which can define additional variables.</summary>
     /// <param name="variableFiles">
-    /// The files with the variables. The variables of this file have priority, then the last file. Null means the file <c>.env</c> in the
-    /// directory, if it exists.
+    /// The env files, or null to use the directory's <c>.env</c> if it exists. Later files override earlier ones, and this scope's
+    /// variables override them all.
     /// </param>
-    /// <returns>The surroundings, with the same warnings.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">A file with variables cannot be read.</exception>
+    /// <returns>A scope that shares this scope's warnings.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">An env file cannot be read.</exception>
     public ComposeScope In(string directory, IEnumerable<string>? variableFiles)
     {
         var scope = new ComposeScope(this, directory, _variables);
         return new ComposeScope(this, directory, scope.ReadVariables(variableFiles, _variables));
     }
 
-    /// <summary>Gets whether a file has the same content here and in other surroundings.</summary>
+    /// <summary>Determines whether a file would load identically in this scope and another.</summary>
     /// <returns>True if the directory and all variables are the same.</returns>
     public bool HasSameContent(ComposeScope other) =>
         Directory == other.Directory
@@ -83,12 +83,12 @@ internal sealed class ComposeScope
         );
 
     /// <summary>Gets a variable.</summary>
-    /// <returns>The value. Null if the variable is not set.</returns>
+    /// <returns>The value, or null if the variable is not set.</returns>
     public string? FindVariable(string name) => _variables.GetValueOrDefault(name);
 
-    /// <summary>Replaces the variables in all texts of a value.</summary>
-    /// <returns>The value without variables.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">A text is not valid, or a required variable is missing.</exception>
+    /// <summary>Interpolates variables in a node and its descendants.</summary>
+    /// <returns>The interpolated node.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">An expression is malformed, or a required variable is missing.</exception>
     public ComposeNode Expand(ComposeNode node)
     {
         switch (node)
@@ -100,7 +100,7 @@ internal sealed class ComposeScope
             case ComposeScalar scalar when scalar.Text.Contains('$', StringComparison.Ordinal) && !_options.KeepVariables:
                 var plain = new ComposeScalar(scalar.At, ExpandText(scalar.At, scalar.Text, FindVariable), scalar.IsQuoted, scalar.Merge);
 
-                // The value of a variable is a text, also if it looks like a number.
+                // An interpolated value stays a string, even if it looks like a number.
                 bool isText = plain.IsNull || (plain.Text != scalar.Text && ComposeText.Normalize(plain.Text) != plain.Text);
                 return isText ? new ComposeScalar(scalar.At, plain.Text, isQuoted: true, scalar.Merge) : plain;
             default:
@@ -108,16 +108,18 @@ internal sealed class ComposeScope
         }
     }
 
-    /// <summary>Gets whether a value contains variables that stay as they are. Then its format is unknown.</summary>
-    /// <returns>True if the value must not be checked or changed.</returns>
+    /// <summary>
+    /// Determines whether a scalar contains variables left unexpanded by <c>KeepVariables</c>, which makes its final format unknown.
+    /// </summary>
+    /// <returns>True if the value must not be validated or normalized.</returns>
     public bool Keeps(ComposeNode node) => node is ComposeScalar scalar && Keeps(scalar.Text);
 
-    /// <summary>Gets whether a text contains variables that stay as they are.</summary>
-    /// <returns>True if the text must not be checked or changed.</returns>
+    /// <summary>Determines whether a string contains variables left unexpanded by <c>KeepVariables</c>.</summary>
+    /// <returns>True if the string must not be validated or normalized.</returns>
     public bool Keeps(string text) => _options.KeepVariables && text.Contains('$', StringComparison.Ordinal);
 
-    /// <summary>Gets whether a value contains variables that stay as they are, also in a list or a mapping.</summary>
-    /// <returns>True if at least one text has such a variable.</returns>
+    /// <summary>Determines whether a node or any of its descendants contains unexpanded variables.</summary>
+    /// <returns>True if any scalar contains an unexpanded variable.</returns>
     public bool KeepsAny(ComposeNode node) =>
         node switch
         {
@@ -126,14 +128,14 @@ internal sealed class ComposeScope
             _ => Keeps(node),
         };
 
-    /// <summary>Prepares a text that does not come from a Compose file, for example the value of a variable.</summary>
-    /// <param name="text">The text. It contains no variables.</param>
-    /// <returns>The same text. If variables stay as they are, each dollar sign becomes <c>$$</c>.</returns>
+    /// <summary>Escapes a string from outside the Compose file, such as a variable's value.</summary>
+    /// <param name="text">The literal string.</param>
+    /// <returns>The string, with each dollar sign escaped as <c>$$</c> if <c>KeepVariables</c> is set.</returns>
     public string Escape(string text) => _options.KeepVariables ? text.Replace("$", "$$", StringComparison.Ordinal) : text;
 
     /// <summary>Adds a warning.</summary>
-    /// <param name="at">The place.</param>
-    /// <param name="message">What happens.</param>
+    /// <param name="at">The source location.</param>
+    /// <param name="message">The warning message.</param>
     public void Warn(ComposePosition at, string message)
     {
         var warning = new StackWarning(at.File, at.Line, at.Path.Length == 0 ? message : $"{at.Path}: {message}");
@@ -143,13 +145,13 @@ internal sealed class ComposeScope
         }
     }
 
-    /// <summary>Gets whether a path is absolute on Linux or on Windows.</summary>
-    /// <returns>The same result on each operating system.</returns>
+    /// <summary>Determines whether a path is absolute on either Linux or Windows.</summary>
+    /// <returns>True if the path is absolute. The result does not depend on the current operating system.</returns>
     public static bool IsAbsolute(string path) => path.StartsWith('/') || IsWindowsPath(path);
 
-    /// <summary>Makes the path of a file on this machine absolute.</summary>
-    /// <param name="path">A path relative to the directory of the file. <c>~</c> is the home directory.</param>
-    /// <returns>The absolute path. A path with variables that stay as they are does not change, and a path of another system neither.</returns>
+    /// <summary>Resolves a local path to an absolute path.</summary>
+    /// <param name="path">A path relative to the base directory. <c>~</c> expands to the home directory.</param>
+    /// <returns>The absolute path. Paths with unexpanded variables, and Windows paths on other systems, are returned unchanged.</returns>
     public string GetPath(string path)
     {
         if (Keeps(path) || (IsWindowsPath(path) && !OperatingSystem.IsWindows()))
@@ -160,9 +162,9 @@ internal sealed class ComposeScope
         return Path.TrimEndingDirectorySeparator(Path.GetFullPath(Path.Combine(Directory, ExpandHome(path))));
     }
 
-    /// <summary>Makes a path absolute that a node uses. The node can have another operating system and other links than this machine.</summary>
-    /// <param name="path">The path. As in Docker, a relative path starts at the directory of the file.</param>
-    /// <returns>The absolute path. A path that is already absolute does not change.</returns>
+    /// <summary>Resolves a path for use on a node, whose operating system and symbolic links may differ from this machine's.</summary>
+    /// <param name="path">The path. As in Docker, relative paths are resolved against the Compose file's directory.</param>
+    /// <returns>The absolute path. A path that is already absolute is returned unchanged.</returns>
     public string GetNodePath(string path)
     {
         string expanded = Keeps(path) ? path : ExpandHome(path);
@@ -177,12 +179,12 @@ internal sealed class ComposeScope
     /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
     public string ReadText(string path) => ToText(ReadData(path));
 
-    // A path with a drive, or a named pipe.
+    // Matches drive-letter paths, UNC paths and named pipes.
     private static bool IsWindowsPath(string path) =>
         path.StartsWith(@"\\", StringComparison.Ordinal)
         || (path.Length > 2 && char.IsAsciiLetter(path[0]) && path[1] == ':' && path[2] is '\\' or '/');
 
-    // Windows has no variable HOME.
+    // Falls back to the user profile directory, because Windows does not set HOME.
     private string ExpandHome(string path)
     {
         if (path is not (['~'] or ['~', '/' or '\\', ..]))
@@ -193,7 +195,7 @@ internal sealed class ComposeScope
         return (FindVariable("HOME") ?? Environment.GetFolderPath(Environment.SpecialFolder.UserProfile)) + path[1..];
     }
 
-    // As in Docker Compose, the variables of the user have priority, also if a file refers to one of them.
+    // As in Docker Compose, the caller's variables take precedence, even when interpolating the env files themselves.
     private Dictionary<string, string> ReadVariables(IEnumerable<string>? files, Dictionary<string, string> own)
     {
         var variables = new Dictionary<string, string>(StringComparer.Ordinal);

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The form of the section <c>deploy</c> of a service.</summary>
+/// <summary>The schema for a service's <c>deploy</c> section.</summary>
 internal static class DeployShape
 {
     private static readonly Shape _update = Shapes.Keys(
@@ -64,7 +64,7 @@ internal static class DeployShape
         }
     );
 
-    /// <summary>The complete section.</summary>
+    /// <summary>The shape of the whole section.</summary>
     public static readonly Shape Section = Shapes.Keys(
         new()
         {
@@ -80,7 +80,7 @@ internal static class DeployShape
         }
     );
 
-    // As in Docker, the scheduler ignores other preferences than labels.
+    // As in Docker, the scheduler honors only label-based preferences.
     private static ComposeNode CheckSpread(ComposeNode node, ComposeScope scope)
     {
         ComposeScalar attribute = Shapes.RequireScalar(node);

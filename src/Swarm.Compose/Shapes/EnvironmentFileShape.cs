@@ -4,8 +4,8 @@ using Swarm.Core;
 namespace Swarm.Compose;
 
 /// <summary>
-/// The forms of the key <c>env_file</c>: a path, a list of paths, or mappings with <c>path</c> and <c>required</c>. The long form is a list
-/// of mappings.
+/// The schema for <c>env_file</c>: a path, a list of paths, or mappings with <c>path</c> and <c>required</c>. Normalizes to a list of
+/// mappings.
 /// </summary>
 internal static class EnvironmentFileShape
 {
@@ -15,7 +15,7 @@ internal static class EnvironmentFileShape
             ["path"] = Shapes.Text,
             ["required"] = Shapes.Flag,
 
-            // The only format of the Compose specification is "raw". The files are always read in this way.
+            // "raw" is the only format in the Compose specification, and these files are always read that way.
             ["format"] = static (node, scope) =>
             {
                 Shapes.OneOf("raw")(node, scope);
@@ -24,9 +24,9 @@ internal static class EnvironmentFileShape
         }
     );
 
-    /// <summary>Brings the key into its long form.</summary>
-    /// <param name="node">The value of the key.</param>
-    /// <param name="scope">The surroundings of the file.</param>
+    /// <summary>Normalizes the value to a list of mappings.</summary>
+    /// <param name="node">The <c>env_file</c> value.</param>
+    /// <param name="scope">The parsing context.</param>
     public static ComposeList List(ComposeNode node, ComposeScope scope)
     {
         IReadOnlyList<ComposeNode> items = node is ComposeList list ? list.Items : [node];
@@ -38,16 +38,16 @@ internal static class EnvironmentFileShape
     }
 
     /// <summary>Makes the paths absolute, because another Compose file can inherit them.</summary>
-    /// <param name="files">The long form of the key.</param>
-    /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The list. Files without other keys are only a path.</returns>
+    /// <param name="files">The normalized <c>env_file</c> list.</param>
+    /// <param name="scope">The parsing context.</param>
+    /// <returns>The list, with path-only entries collapsed to strings.</returns>
     public static ComposeList WithCompletePaths(ComposeList files, ComposeScope scope) =>
         new(files.At, [.. files.Items.Cast<ComposeMap>().Select(f => WithCompletePath(f, scope))], files.Merge);
 
-    /// <summary>Reads all files, except files with variables that stay as they are.</summary>
-    /// <param name="files">The long form of the key.</param>
-    /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The variables. A later file has priority.</returns>
+    /// <summary>Reads the env files, skipping entries that contain unexpanded variables.</summary>
+    /// <param name="files">The normalized <c>env_file</c> list.</param>
+    /// <param name="scope">The parsing context.</param>
+    /// <returns>The variables. Later files take precedence.</returns>
     public static ComposeMap Read(ComposeList files, ComposeScope scope)
     {
         var variables = new ComposeMap(files.At, [], files.Merge);

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The form of a complete Compose file: its services, and the objects that they use.</summary>
+/// <summary>The top-level schema of a Compose file: its services and the objects they use.</summary>
 internal static class FileShape
 {
     private static readonly Shape _externalName = Shapes.Keys(new() { ["name"] = Shapes.Text });
@@ -105,13 +105,14 @@ internal static class FileShape
         }
     );
 
-    /// <summary>Checks a file, and brings it into its long form.</summary>
-    /// <param name="node">The file, without variables.</param>
-    /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The long form.</returns>
+    /// <summary>Validates and normalizes a file.</summary>
+    /// <param name="node">The file, after variable interpolation.</param>
+    /// <param name="scope">The parsing context.</param>
+    /// <returns>The normalized file.</returns>
     public static ComposeMap Read(ComposeNode node, ComposeScope scope) => (ComposeMap)_file(node, scope)!;
 
-    // Adds the keys that all these objects have. The old form "external: { name: x }" becomes "external: true" and "name: x".
+    // Adds the keys common to networks, volumes, secrets and configs. The legacy "external: { name: x }" becomes "external: true" and
+    // "name: x".
     private static Shape Define(Dictionary<string, Shape> keys)
     {
         keys["name"] = Shapes.Text;

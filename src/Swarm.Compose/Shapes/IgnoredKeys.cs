@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Compose;
 
-/// <summary>The keys of a service that have no effect in a cluster. <c>docker stack deploy</c> ignores or rejects them, too.</summary>
+/// <summary>Service keys that have no effect in a cluster. <c>docker stack deploy</c> also ignores or rejects them.</summary>
 internal static class IgnoredKeys
 {
     private const string Limits = "use deploy.resources";
@@ -53,7 +53,7 @@ internal static class IgnoredKeys
         ["volumes_from"] = "use volumes that both services mount",
     };
 
-    /// <summary>Gets the form of each of these keys. It removes the key, and the user receives a warning.</summary>
+    /// <summary>Gets a shape for each ignored key that drops it with a warning.</summary>
     public static IEnumerable<KeyValuePair<string, Shape>> OfServices =>
         _reasons.Select(static r => KeyValuePair.Create(r.Key, Shapes.Ignored(r.Value)));
 }

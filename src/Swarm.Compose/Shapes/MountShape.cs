@@ -4,16 +4,16 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The forms of a mount: <c>data:/var/lib/data:ro</c>, or a mapping with <c>type</c>, <c>source</c> and <c>target</c>.</summary>
+/// <summary>The schema for a mount: <c>data:/var/lib/data:ro</c>, or a mapping with <c>type</c>, <c>source</c> and <c>target</c>.</summary>
 internal static partial class MountShape
 {
-    /// <summary>The list of mounts of a service.</summary>
+    /// <summary>A service's list of mounts.</summary>
     public static readonly Shape List = Shapes.List(Read);
 
-    /// <summary>Directories in memory: <c>/run</c>, or <c>/run:size=64m</c>. The long form is a list of mounts.</summary>
+    /// <summary>The <c>tmpfs</c> key, such as <c>/run</c> or <c>/run:size=64m</c>. Normalizes to a list of mounts.</summary>
     public static readonly Shape Memory = static (node, scope) =>
     {
-        // Texts with variables have no long form, and the order of the mounts must not change.
+        // Entries with unexpanded variables cannot be normalized. Leave the whole list as is to preserve the mount order.
         var list = (ComposeList)Shapes.Texts(node, scope)!;
         return scope.KeepsAny(list)
             ? list
@@ -72,7 +72,7 @@ internal static partial class MountShape
             : mount.WithDefault(new ComposeScalar(node.At, "volume"), "type");
     }
 
-    // SOURCE:TARGET:OPTIONS. A path as source means a directory of the node, and a name means a volume.
+    // Parses SOURCE:TARGET:OPTIONS. The source is a path for a bind mount, or a name for a volume.
     private static ComposeMap ReadText(ComposeScalar scalar, ComposeScope scope)
     {
         Match parts = Parts().Match(scalar.Text);
@@ -110,7 +110,7 @@ internal static partial class MountShape
         ComposeScalar Text(string value, bool isQuoted = true) => new(scalar.At, value, isQuoted);
     }
 
-    // These options have the format of the command mount, so the mode is always octal.
+    // These options use mount(8) syntax, so the mode is always octal.
     private static ComposeMap ReadMemory(ComposeScalar scalar, ComposeScope scope)
     {
         string[] parts = scalar.Text.Split(':', 2);
@@ -148,7 +148,7 @@ internal static partial class MountShape
         return mount;
     }
 
-    // A letter with a colon is a drive of Windows if a path follows it. Otherwise it is the name of a volume.
+    // A single letter and a colon is a Windows drive if a path follows, and a volume name otherwise.
     [GeneratedRegex(
         @"^(?:(?<source>[A-Za-z]:[\\/][^:]*(?=:(?:[\\/]|[A-Za-z]:))|(?![A-Za-z]:\\)[^:]+):)?(?<target>[A-Za-z]:[\\/][^:]*|[^:]+)(?::(?<options>[^:]+))?$",
         RegexOptions.ExplicitCapture

@@ -2,7 +2,8 @@
 namespace Swarm.Compose;
 
 /// <summary>
-/// The keys of a service whose values have another key in the long form. The tags <c>!reset</c> and <c>!override</c> move with them.
+/// Handles service keys whose values move to another key during normalization. Any <c>!reset</c> or <c>!override</c> tag moves with the
+/// value.
 /// </summary>
 internal static class MovedKeys
 {
@@ -11,7 +12,7 @@ internal static class MovedKeys
     private const string Memory = "tmpfs";
     private const string Mounts = "volumes";
 
-    // Keys of earlier versions of Compose files, and the place of their successors.
+    // Legacy Compose keys and the paths of their replacements.
     private static readonly (string Key, string[] Successor)[] _successors =
     [
         ("scale", ["deploy", "replicas"]),
@@ -21,10 +22,10 @@ internal static class MovedKeys
         ("pids_limit", ["deploy", "resources", "limits", "pids"]),
     ];
 
-    /// <summary>Moves the values of a service.</summary>
-    /// <param name="service">The service. Each value has its long form.</param>
-    /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The long form of the service.</returns>
+    /// <summary>Moves a service's values to their canonical keys.</summary>
+    /// <param name="service">The service, with its individual values already normalized.</param>
+    /// <param name="scope">The parsing context.</param>
+    /// <returns>The normalized service.</returns>
     public static ComposeMap Move(ComposeMap service, ComposeScope scope)
     {
         foreach ((string key, string[] successor) in _successors)
@@ -37,13 +38,13 @@ internal static class MovedKeys
 
         if (service.Find(VariableFiles) is ComposeList { Merge: not MergeMode.Remove } files)
         {
-            // The list also stays until all files are merged. Only then is it known whether one of its names contains a variable.
+            // Keep the env_file list until all Compose files are merged, because any of them may add a path with an unexpanded variable.
             ComposeMap variables = EnvironmentFileShape.Read(files, scope);
             service = Add(service, VariableFiles, variables, Variables, own => ComposeMerger.Merge(variables, own))
                 .With(VariableFiles, EnvironmentFileShape.WithCompletePaths(files, scope));
         }
 
-        // Texts with variables that stay as they are cannot move.
+        // Entries with unexpanded variables cannot be moved.
         if (service.Find(Memory) is ComposeList { Merge: not MergeMode.Remove } memory && !scope.KeepsAny(memory))
         {
             service = Add(service, Memory, memory, Mounts, own => new ComposeList(own.At, [.. ((ComposeList)own).Items, .. memory.Items]));
@@ -52,16 +53,16 @@ internal static class MovedKeys
         return service;
     }
 
-    /// <summary>Removes one form of <c>env_file</c> after all files are merged: the list of files, or their variables.</summary>
-    /// <param name="service">The long form of the service.</param>
-    /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The service. It has the list only if the name of a file contains a variable that stays as it is.</returns>
+    /// <summary>After merging, keeps either the <c>env_file</c> list or the variables read from it, and drops the other.</summary>
+    /// <param name="service">The normalized service.</param>
+    /// <param name="scope">The parsing context.</param>
+    /// <returns>The service, which keeps the list only if a path contains an unexpanded variable.</returns>
     public static ComposeMap Complete(ComposeMap service, ComposeScope scope) =>
         service.Find(VariableFiles) is { } files && scope.KeepsAny(files) ? WithoutFileVariables(service) : service.Without(VariableFiles);
 
-    /// <summary>Removes moved values of an earlier file if a later file resets or replaces their original keys.</summary>
-    /// <param name="earlier">The long form of the service in the earlier file.</param>
-    /// <param name="later">The long form of the service in the later file.</param>
+    /// <summary>Drops an earlier file's moved values when a later file resets or overrides their original key.</summary>
+    /// <param name="earlier">The normalized service from the earlier file.</param>
+    /// <param name="later">The normalized service from the later file.</param>
     /// <returns>The earlier service without these values.</returns>
     public static ComposeMap Reset(ComposeMap earlier, ComposeMap later)
     {
@@ -72,7 +73,7 @@ internal static class MovedKeys
 
         if (HasTag(later, Variables))
         {
-            // The earlier variables from env_file are removed, too.
+            // Resetting or overriding environment also discards the earlier env_file variables.
             earlier = earlier.Without(VariableFiles);
         }
 
@@ -85,7 +86,7 @@ internal static class MovedKeys
         return earlier;
     }
 
-    // Only values of Compose files have a path. The other variables are from env_file.
+    // Only variables written in a Compose file have a key path in their location. The rest came from env_file.
     private static ComposeMap WithoutFileVariables(ComposeMap service) =>
         service.Find(Variables) switch
         {
@@ -97,13 +98,13 @@ internal static class MovedKeys
             _ => service,
         };
 
-    // A mount of the key volumes has a key for its type, so the type has its own place. In the key tmpfs, the complete text is one place.
+    // A mount converted from the tmpfs key shares one source location with its type. Under volumes, the type key has a separate location.
     private static bool IsMoved(ComposeNode node) =>
         node is ComposeMap mount && mount.Find("type") is ComposeScalar { Text: Memory } type && type.At == mount.At;
 
     private static bool HasTag(ComposeMap service, string key) => service.FindAny(key) is { Merge: not MergeMode.Combine };
 
-    // Adds a value to the value of another key. The tags of both keys stay, because they change the values of earlier files.
+    // Merges a value into another key, preserving both keys' tags because they still have to apply to earlier files.
     private static ComposeMap Add(
         ComposeMap service,
         string key,

@@ -4,10 +4,10 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The forms of a published port: <c>8080:80/udp</c>, or a mapping with <c>target</c> and <c>published</c>.</summary>
+/// <summary>The schema for a published port: <c>8080:80/udp</c>, or a mapping with <c>target</c> and <c>published</c>.</summary>
 internal static class PortShape
 {
-    /// <summary>The list of ports. One text can describe a range, so the long form can have more ports.</summary>
+    /// <summary>The port list. A range in short syntax expands to one entry per port.</summary>
     public static readonly Shape List = static (node, scope) =>
         node is ComposeList list
             ? new ComposeList(list.At, [.. list.Items.SelectMany(i => Read(i, scope))], list.Merge)
@@ -47,7 +47,7 @@ internal static class PortShape
         return [port];
     }
 
-    // An empty text means any port. From a range, Docker Compose selects a free port of its machine.
+    // An empty string means any port. Given a range, Docker Compose picks a free local port, but we use the first.
     private static ComposeNode? ReadPublished(ComposeNode node, ComposeScope scope)
     {
         ComposeScalar published = Shapes.RequireScalar(node);
@@ -64,7 +64,7 @@ internal static class PortShape
         return published.Text.Length == 0 ? null : Shapes.Number(published, scope);
     }
 
-    // In Compose files, a port with fields is a mapping.
+    // Reject the CLI's key=value port syntax. Compose files use a mapping instead.
     private static IReadOnlyList<PortPublication> ParseShort(string text) =>
         text.AsSpan().ContainsAny(',', '=')
             ? throw new SwarmException(

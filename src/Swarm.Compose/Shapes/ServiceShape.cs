@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The form of a service.</summary>
+/// <summary>The schema for a Compose service.</summary>
 internal static class ServiceShape
 {
     private static readonly Shape _file = Shapes.Keys(
@@ -20,7 +20,7 @@ internal static class ServiceShape
     private static readonly Shape _healthCheck = Shapes.Keys(
         new()
         {
-            // A text is a shell command.
+            // A plain string is run as a shell command.
             ["test"] = static (node, scope) =>
                 node is ComposeScalar
                     ? new ComposeList(node.At, [new ComposeScalar(node.At, ContainerBuilder.ShellTest), node], node.Merge)
@@ -151,13 +151,13 @@ internal static class ServiceShape
         new Dictionary<string, Shape>([.. _keys, .. IgnoredKeys.OfServices], StringComparer.Ordinal)
     );
 
-    /// <summary>Checks a service, and brings it into its long form.</summary>
+    /// <summary>Validates and normalizes a service.</summary>
     /// <param name="node">The service.</param>
-    /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The long form.</returns>
+    /// <param name="scope">The parsing context.</param>
+    /// <returns>The normalized service.</returns>
     public static ComposeNode Read(ComposeNode node, ComposeScope scope) => MovedKeys.Move((ComposeMap)_service(node, scope)!, scope);
 
-    // A variable without a value gets the value of the user who deploys the stack.
+    // A variable without a value inherits it from the deploying user's environment.
     private static ComposeNode? ReadEnvironment(ComposeNode node, ComposeScope scope)
     {
         return Shapes.Pairs(node, scope) is ComposeMap variables ? variables.With([.. variables.Entries.Select(Complete)]) : node;
@@ -173,7 +173,7 @@ internal static class ServiceShape
         }
     }
 
-    // The long form of a host is NAME:ADDRESS. Some files have = instead of the colon, or brackets around an IPv6 address.
+    // Normalizes hosts to NAME:ADDRESS. The input may use = instead of the colon, or brackets around an IPv6 address.
     private static ComposeList ReadHosts(ComposeNode node, ComposeScope scope)
     {
         IEnumerable<ComposeScalar> hosts = node is ComposeMap map
@@ -195,7 +195,7 @@ internal static class ServiceShape
         }
     }
 
-    // As in Docker, a seccomp profile is the path of a file.
+    // As in Docker, a seccomp profile is specified as a file path.
     private static ComposeList ReadSecurityOptions(ComposeNode node, ComposeScope scope)
     {
         var options = (ComposeList)Shapes.Texts(node, scope)!;
@@ -214,7 +214,8 @@ internal static class ServiceShape
         }
     }
 
-    // A list of names is the short form of a mapping without values. The keys of a mapping cannot contain variables.
+    // A list of names is shorthand for a mapping with empty values. It stays a list if it has unexpanded variables, because mapping keys
+    // are not interpolated.
     private static ComposeNode? ReadNames(ComposeNode node, Shape value, ComposeScope scope)
     {
         if (node is not ComposeList list)

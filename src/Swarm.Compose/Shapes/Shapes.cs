@@ -3,16 +3,16 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The forms of values that several keys have.</summary>
+/// <summary>Reusable shapes for validating and normalizing Compose values.</summary>
 internal static class Shapes
 {
-    /// <summary>A text. Numbers are texts, too.</summary>
+    /// <summary>A string. Numbers are accepted as strings.</summary>
     public static readonly Shape Text = static (node, _) => RequireScalar(node);
 
-    /// <summary>A whole number that is not negative.</summary>
+    /// <summary>A non-negative integer.</summary>
     public static readonly Shape Number = Value(ComposeText.ParseNumber);
 
-    /// <summary>True or false.</summary>
+    /// <summary>A boolean.</summary>
     public static readonly Shape Flag = Value(ComposeText.ParseFlag);
 
     /// <summary>A duration, for example <c>1m30s</c>.</summary>
@@ -21,11 +21,11 @@ internal static class Shapes
     /// <summary>A number of bytes, for example <c>512m</c>.</summary>
     public static readonly Shape Bytes = Value(SpecText.ParseBytes);
 
-    /// <summary>One text or a list of texts. The long form is a list.</summary>
+    /// <summary>A string or a list of strings. Normalizes to a list.</summary>
     public static readonly Shape Texts = static (node, scope) =>
         node is ComposeScalar ? new ComposeList(node.At, [node], node.Merge) : List(Text)(node, scope);
 
-    /// <summary>A command line, or the list of its words. The long form is a list.</summary>
+    /// <summary>A command line or a list of arguments. Normalizes to a list.</summary>
     public static readonly Shape Words = static (node, scope) =>
     {
         if (scope.Keeps(node))
@@ -41,16 +41,18 @@ internal static class Shapes
         return List(Text)(node, scope);
     };
 
-    /// <summary>A mapping of texts, or a list of NAME=VALUE. The long form is a mapping. Names without a value have an empty text.</summary>
+    /// <summary>
+    /// A string mapping or a list of NAME=VALUE entries. Normalizes to a mapping in which missing values are empty strings.
+    /// </summary>
     public static readonly Shape Labels = static (node, scope) => ReadPairs(node, scope, static at => new ComposeScalar(at, ""));
 
-    /// <summary>A mapping of texts, or a list of NAME=VALUE. The long form is a mapping. Names without a value have no value.</summary>
+    /// <summary>A string mapping or a list of NAME=VALUE entries. Normalizes to a mapping in which missing values are null.</summary>
     public static readonly Shape Pairs = static (node, scope) =>
         ReadPairs(node, scope, static at => new ComposeScalar(at, "", isQuoted: false));
 
-    /// <summary>Creates the form of a text that has a format.</summary>
-    /// <param name="parse">Parses the text. Its error describes the format.</param>
-    /// <returns>The form.</returns>
+    /// <summary>Creates a shape that validates a scalar by parsing it.</summary>
+    /// <param name="parse">The parser. Its error message should describe the expected format.</param>
+    /// <returns>The shape.</returns>
     public static Shape Value<T>(Func<string, T> parse) =>
         (node, scope) =>
         {
@@ -63,8 +65,8 @@ internal static class Shapes
             return node;
         };
 
-    /// <summary>Creates the form of a text that must be one of several words.</summary>
-    /// <returns>The form.</returns>
+    /// <summary>Creates a shape that accepts one of a fixed set of strings.</summary>
+    /// <returns>The shape.</returns>
     public static Shape OneOf(params string[] words) =>
         Value(text =>
             words.Contains(text)
@@ -75,9 +77,9 @@ internal static class Shapes
                 )
         );
 
-    /// <summary>Creates the form of the permissions of a file. As in Docker Compose, a text is an octal number, and a number is as in YAML.</summary>
+    /// <summary>Creates a shape for a file mode. As in Docker Compose, strings are octal and unquoted numbers follow YAML rules.</summary>
     /// <param name="max">The highest valid mode.</param>
-    /// <returns>The form.</returns>
+    /// <returns>The shape.</returns>
     public static Shape Mode(uint max) =>
         (node, scope) =>
         {
@@ -98,18 +100,18 @@ internal static class Shapes
             return scalar;
         };
 
-    /// <summary>Creates the form of a list.</summary>
-    /// <param name="item">The form of each value.</param>
-    /// <returns>The form.</returns>
+    /// <summary>Creates a shape for a list.</summary>
+    /// <param name="item">The shape of each item.</param>
+    /// <returns>The shape.</returns>
     public static Shape List(Shape item) =>
         (node, scope) =>
             node is ComposeList list
                 ? new ComposeList(list.At, [.. list.Items.Select(i => Apply(item, i, scope)).OfType<ComposeNode>()], list.Merge)
                 : throw node.Expected("a list");
 
-    /// <summary>Creates the form of a mapping with any names, for example of all services. A name without a value has an empty mapping.</summary>
-    /// <param name="value">The form of each value.</param>
-    /// <returns>The form.</returns>
+    /// <summary>Creates a shape for a mapping with user-defined keys, such as <c>services</c>. Null values become empty mappings.</summary>
+    /// <param name="value">The shape of each value.</param>
+    /// <returns>The shape.</returns>
     public static Shape Named(Shape value) =>
         (node, scope) =>
         {
@@ -127,10 +129,10 @@ internal static class Shapes
             return map.With(entries);
         };
 
-    /// <summary>Creates the form of a mapping with fixed keys. Keys without a value are removed.</summary>
-    /// <param name="keys">The form of the value of each key.</param>
-    /// <returns>The form.</returns>
-    /// <remarks>Keys that start with <c>x-</c> are valid everywhere. They stay as they are.</remarks>
+    /// <summary>Creates a shape for a mapping with fixed keys. Keys with null values are dropped.</summary>
+    /// <param name="keys">The allowed keys and their shapes.</param>
+    /// <returns>The shape.</returns>
+    /// <remarks>Extension keys (<c>x-</c>) are allowed anywhere and pass through unchanged.</remarks>
     public static Shape Keys(Dictionary<string, Shape> keys) =>
         (node, scope) =>
         {
@@ -160,9 +162,9 @@ internal static class Shapes
             return unknown.Count == 0 ? map.With(entries) : throw UnknownKeys.Reject(unknown, keys.Keys);
         };
 
-    /// <summary>Creates the form of a key that has no effect in a cluster. The user receives a warning.</summary>
-    /// <param name="reason">Why it has no effect, or what to do.</param>
-    /// <returns>The form.</returns>
+    /// <summary>Creates a shape for a key that has no effect in a cluster. The key is dropped with a warning.</summary>
+    /// <param name="reason">Why the key has no effect, or what to use instead.</param>
+    /// <returns>The shape.</returns>
     public static Shape Ignored(string reason) =>
         (node, scope) =>
         {
@@ -170,20 +172,20 @@ internal static class Shapes
             return null;
         };
 
-    /// <summary>Gets whether a key can have any value.</summary>
+    /// <summary>Determines whether a key is an extension key (<c>x-</c>), which can hold any value.</summary>
     public static bool IsFree(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
     public static ComposeMap RequireMap(ComposeNode node) => node as ComposeMap ?? throw node.Expected("a mapping");
 
-    /// <summary>Requires a text.</summary>
-    /// <returns>The text.</returns>
+    /// <summary>Throws unless the node is a non-null scalar.</summary>
+    /// <returns>The scalar.</returns>
     public static ComposeScalar RequireScalar(ComposeNode node) =>
         node is ComposeScalar { IsNull: false } scalar ? scalar : throw node.Expected("a text");
 
     private static ComposeNode? Apply(Shape shape, ComposeNode node, ComposeScope scope) =>
         node.Merge == MergeMode.Remove ? node : shape(node, scope);
 
-    // With another text than Docker's, the tasks would restart whenever the other program deploys the file.
+    // Format values exactly as Docker does. Otherwise, deploying the same file with the other tool would restart the tasks.
     private static ComposeScalar Normalize(ComposeScalar value, ComposeScope scope)
     {
         string text = value.IsQuoted ? value.Text : ComposeText.Normalize(value.Text);
@@ -219,7 +221,7 @@ internal static class Shapes
         ComposeScalar[] items = [.. (node as ComposeList ?? throw node.Expected("a mapping or a list")).Items.Select(RequireScalar)];
         if (Array.Exists(items, i => scope.Keeps(i.Text.Split('=')[0])))
         {
-            // The keys of a mapping cannot contain variables, so this list has no long form.
+            // Mapping keys are not interpolated, so a list with variables in its names must stay a list.
             return node;
         }
 
@@ -236,24 +238,24 @@ internal static class Shapes
 }
 
 /// <summary>
-/// Checks a value, and brings it into its long form. Compose files have short forms for many values, for example <c>8080:80</c> for a port.
-/// After this step, each value has only one form. So files can be merged, and only one form must be converted to a spec.
+/// Validates a value and normalizes it to long syntax. Compose allows short syntax for many values, such as <c>8080:80</c> for a port.
+/// Normalizing first means that merging and spec conversion handle only one representation.
 /// </summary>
-/// <param name="node">The value, without variables. It is not null.</param>
-/// <param name="scope">The surroundings of the file.</param>
-/// <returns>The long form. Null removes the key.</returns>
-/// <exception cref="Swarm.Core.SwarmException">The value is not valid. The message starts with its place.</exception>
+/// <param name="node">The non-null value, after variable interpolation.</param>
+/// <param name="scope">The parsing context.</param>
+/// <returns>The normalized value, or null to drop the key.</returns>
+/// <exception cref="Swarm.Core.SwarmException">The value is invalid. The message starts with its location.</exception>
 internal delegate ComposeNode? Shape(ComposeNode node, ComposeScope scope);
 
-/// <summary>Creates the error for keys that Compose files do not have. Most of them are spelling mistakes.</summary>
+/// <summary>Builds the error for unknown Compose keys, which are usually typos.</summary>
 internal static class UnknownKeys
 {
     private const int MaxDifference = 2;
 
     /// <summary>Creates the error.</summary>
-    /// <param name="unknown">The unknown keys of one mapping. At least one.</param>
-    /// <param name="known">The keys that the mapping can have.</param>
-    /// <returns>The error. The caller must throw it.</returns>
+    /// <param name="unknown">One or more unknown keys from the same mapping.</param>
+    /// <param name="known">The keys allowed in that mapping.</param>
+    /// <returns>The exception for the caller to throw.</returns>
     public static SwarmException Reject(IReadOnlyList<ComposeEntry> unknown, IEnumerable<string> known)
     {
         string key = unknown[0].Key;

@@ -5,19 +5,19 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>The objects of a stack that exist in a cluster. Immutable.</summary>
+/// <summary>A snapshot of a stack's objects in the cluster. Immutable.</summary>
 public sealed class DeployedStack
 {
     private readonly Network[] _networks;
     private readonly Secret[] _secrets;
     private readonly Config[] _configs;
 
-    /// <summary>Finds the objects of a stack.</summary>
-    /// <param name="name">The name of the stack.</param>
-    /// <param name="services">The services of the cluster. A plan finds conflicts only with these services.</param>
-    /// <param name="networks">All networks of the cluster. Services can also use networks of other stacks.</param>
-    /// <param name="secrets">All secrets of the cluster.</param>
-    /// <param name="configs">All configs of the cluster.</param>
+    /// <summary>Creates a snapshot by selecting the stack's objects from the cluster's.</summary>
+    /// <param name="name">The stack name.</param>
+    /// <param name="services">The services in the cluster. Planning checks only these for conflicts.</param>
+    /// <param name="networks">All networks in the cluster, because services can use other stacks' networks.</param>
+    /// <param name="secrets">All secrets in the cluster.</param>
+    /// <param name="configs">All configs in the cluster.</param>
     public DeployedStack(
         string name,
         IEnumerable<Service> services,
@@ -51,46 +51,46 @@ public sealed class DeployedStack
     /// <summary>Gets the networks, ordered by name.</summary>
     public IReadOnlyList<Network> Networks { get; }
 
-    /// <summary>Gets the secrets, ordered by name. Each version is a secret of its own.</summary>
+    /// <summary>Gets the secrets, ordered by name. Each version is listed separately.</summary>
     public IReadOnlyList<Secret> Secrets { get; }
 
-    /// <summary>Gets the configs, ordered by name. Each version is a config of its own.</summary>
+    /// <summary>Gets the configs, ordered by name. Each version is listed separately.</summary>
     public IReadOnlyList<Config> Configs { get; }
 
-    /// <summary>Gets whether the cluster has no object of the stack.</summary>
+    /// <summary>Gets whether the stack has no objects in the cluster.</summary>
     public bool IsEmpty => Services.Count + Networks.Count + Secrets.Count + Configs.Count == 0;
 
-    /// <summary>Gets the services of the cluster, also those outside the stack.</summary>
+    /// <summary>Gets all services in the cluster, including those outside the stack.</summary>
     internal IReadOnlyList<Service> AllServices { get; }
 
-    /// <summary>Gets the networks of the cluster, also those outside the stack.</summary>
+    /// <summary>Gets all networks in the cluster, including those outside the stack.</summary>
     internal IReadOnlyList<Network> AllNetworks => _networks;
 
-    /// <summary>Finds a service of the stack.</summary>
+    /// <summary>Finds a service in the stack.</summary>
     /// <param name="name">The name in the cluster.</param>
-    /// <returns>The service. Null if it does not exist.</returns>
+    /// <returns>The service, or null if it does not exist.</returns>
     internal Service? FindService(string name) => Services.FirstOrDefault(s => IsSame(ObjectNaming.GetName(s), name));
 
-    /// <summary>Finds a network of the cluster.</summary>
-    /// <param name="name">The name or the id.</param>
-    /// <returns>The network. Null if it does not exist.</returns>
+    /// <summary>Finds a network anywhere in the cluster.</summary>
+    /// <param name="name">The network name or ID.</param>
+    /// <returns>The network, or null if it does not exist.</returns>
     internal Network? FindNetwork(string name) =>
         Array.Find(_networks, n => n.Id == name) ?? Array.Find(_networks, n => IsSame(ObjectNaming.GetName(n), name));
 
-    /// <summary>Finds the latest version of a secret of the cluster.</summary>
-    /// <param name="name">The name of its first version.</param>
-    /// <returns>The secret. Null if it does not exist.</returns>
+    /// <summary>Finds the latest version of any secret in the cluster.</summary>
+    /// <param name="name">The original name, without a version suffix.</param>
+    /// <returns>The secret, or null if it does not exist.</returns>
     internal Secret? FindSecret(string name) => FindLatest(_secrets, name);
 
-    /// <summary>Finds the latest version of a config of the cluster.</summary>
-    /// <param name="name">The name of its first version.</param>
-    /// <returns>The config. Null if it does not exist.</returns>
+    /// <summary>Finds the latest version of any config in the cluster.</summary>
+    /// <param name="name">The original name, without a version suffix.</param>
+    /// <returns>The config, or null if it does not exist.</returns>
     internal Config? FindConfig(string name) => FindLatest(_configs, name);
 
     private static T? FindLatest<T>(T[] versions, string name)
         where T : class, IStoreObject
     {
-        // The name of a later version means exactly this version.
+        // A versioned name such as password.v2 selects that exact version.
         T? named = Array.Find(versions, v => IsSame(v.Name, name));
         if (named is not null && DataVersion.Of(named.GetAnnotations()).Number > 1)
         {

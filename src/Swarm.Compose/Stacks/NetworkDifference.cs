@@ -7,11 +7,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Compares the meaning of two specs of a network. Docker's clients write the same network in another way.</summary>
+/// <summary>Compares network specs semantically, because Docker clients represent the same network differently.</summary>
 internal static class NetworkDifference
 {
-    /// <summary>Compares the network of a file with the network of the cluster.</summary>
-    /// <returns>The keys of the file whose values differ. Empty if nothing differs.</returns>
+    /// <summary>Compares a network's definition in the file with the deployed network.</summary>
+    /// <returns>The Compose keys whose values differ, if any.</returns>
     public static IEnumerable<string> Find(NetworkSpec desired, NetworkSpec stored)
     {
         (string Key, bool IsSame)[] parts =
@@ -42,7 +42,7 @@ internal static class NetworkDifference
         return first.Count == second.Count && first.Zip(second).All(static p => IsSame(p.First, p.Second));
     }
 
-    // If the file has no gateway, Docker's managers select one and store it in the spec.
+    // If the file specifies no gateway, Docker's managers assign one and store it in the spec.
     private static bool IsSame(IPAMConfig desired, IPAMConfig stored) =>
         Normalize(desired.Subnet) == Normalize(stored.Subnet)
         && Normalize(desired.Range) == Normalize(stored.Range)
@@ -54,7 +54,7 @@ internal static class NetworkDifference
 
     private static string Normalize(string subnet) => IPNetwork.TryParse(subnet, out IPNetwork parsed) ? parsed.ToString() : subnet;
 
-    // The option for encryption has an effect with each value.
+    // The encryption option takes effect regardless of its value, so compare only its presence.
     private static bool HasSame(MapField<string, string>? desired, MapField<string, string>? stored) =>
         (desired?.Count ?? 0) == (stored?.Count ?? 0)
         && (stored ?? []).All(p =>

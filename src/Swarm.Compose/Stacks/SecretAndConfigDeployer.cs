@@ -9,22 +9,22 @@ using Swarm.Core.Internal;
 namespace Swarm.Compose;
 
 /// <summary>
-/// Changes the secrets and configs of a stack. The data of an object never changes, so new data becomes a new version. The services of the
-/// stack then use this version.
+/// Updates a stack's secrets and configs. Their data is immutable, so changed data creates a new version, which the stack's services then
+/// use.
 /// </summary>
 internal sealed class SecretAndConfigDeployer(SwarmClient client)
 {
-    // Earlier specs of services, which a rollback restores, use earlier versions. Managers keep as many specs.
+    // Matches the number of service revisions that managers keep, because a rollback needs the versions its spec used.
     private const int KeptVersions = 10;
 
-    // SwarmKit's managers report this reason only in the message.
+    // SwarmKit managers do not set this reason, so the error message is checked too.
     private const string FixedReason = "data-fixed";
 
-    /// <summary>Changes a secret.</summary>
+    /// <summary>Updates a secret.</summary>
     /// <param name="latest">The latest version.</param>
-    /// <param name="desired">The new spec. It does not change.</param>
+    /// <param name="desired">The desired spec. It is not modified.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>False if nothing has changed.</returns>
+    /// <returns>Whether anything changed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public Task<bool> UpdateAsync(Secret latest, SecretSpec desired, CancellationToken cancellationToken) =>
         UpdateAsync(
@@ -41,11 +41,11 @@ internal sealed class SecretAndConfigDeployer(SwarmClient client)
             cancellationToken
         );
 
-    /// <summary>Changes a config.</summary>
+    /// <summary>Updates a config.</summary>
     /// <param name="latest">The latest version.</param>
-    /// <param name="desired">The new spec. It does not change.</param>
+    /// <param name="desired">The desired spec. It is not modified.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>False if nothing has changed.</returns>
+    /// <returns>Whether anything changed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
     public Task<bool> UpdateAsync(Config latest, ConfigSpec desired, CancellationToken cancellationToken) =>
         UpdateAsync(

@@ -3,15 +3,15 @@ using Swarm.Api;
 
 namespace Swarm.Compose;
 
-/// <summary>A change of one object of a stack. Immutable.</summary>
+/// <summary>A change to one object in a stack. Immutable.</summary>
 /// <param name="Action">The action.</param>
-/// <param name="Kind">The kind of the object: service, network, secret or config.</param>
+/// <param name="Kind">The object kind: service, network, secret or config.</param>
 /// <param name="Name">The name of the object in the cluster.</param>
-/// <param name="Id">The id of the object. Empty if it does not exist yet.</param>
+/// <param name="Id">The object ID, or an empty string if the object does not exist yet.</param>
 public sealed record StackChange(StackAction Action, ObjectKind Kind, string Name, string Id = "")
 {
     /// <summary>Describes the change as <c>docker stack</c> does.</summary>
-    /// <returns>For example <c>Creating network shop_default</c>.</returns>
+    /// <returns>A message such as <c>Creating network shop_default</c>.</returns>
     public override string ToString()
     {
         string kind = Kind.ToString().ToLowerInvariant();

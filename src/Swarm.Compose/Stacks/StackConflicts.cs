@@ -8,16 +8,16 @@ using Swarm.Core.Internal;
 namespace Swarm.Compose;
 
 /// <summary>
-/// Finds the objects of the cluster that prevent a deployment. The managers check the same, but only for one object at a time. Then a part of
-/// the stack would already have changed. Pure functions.
+/// Detects conflicts with existing objects before a deployment starts. Managers run the same checks, but one object at a time, which would
+/// leave the stack partially deployed. All methods are pure.
 /// </summary>
 internal static class StackConflicts
 {
-    /// <summary>Rejects a stack that needs the name, the port or the subnet of another object, or another mode of a service.</summary>
+    /// <summary>Rejects a stack that changes a service's mode, or needs a name, port or subnet that is already in use.</summary>
     /// <param name="stack">The desired state.</param>
-    /// <param name="deployed">The objects that exist.</param>
+    /// <param name="deployed">The currently deployed objects.</param>
     /// <param name="removed">The services that the deployment removes first.</param>
-    /// <exception cref="SwarmException">FailedPrecondition: there is a conflict.</exception>
+    /// <exception cref="SwarmException">A conflict was found (FailedPrecondition).</exception>
     public static void RequireNone(Stack stack, DeployedStack deployed, IEnumerable<Service> removed)
     {
         HashSet<string> names = new(stack.Services.Select(static s => s.Annotations.Name), StringComparer.OrdinalIgnoreCase);
@@ -61,11 +61,11 @@ internal static class StackConflicts
         _ = Order(stack.Services, deployed);
     }
 
-    /// <summary>Orders services so that each one follows the services that it needs to be updated.</summary>
-    /// <param name="services">The services of the stack.</param>
-    /// <param name="deployed">The objects that exist.</param>
-    /// <returns>The same services. Where the order does not matter, it stays.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: services exchange their ports.</exception>
+    /// <summary>Sorts services so that each one comes after those that must be updated first.</summary>
+    /// <param name="services">The stack's services.</param>
+    /// <param name="deployed">The currently deployed objects.</param>
+    /// <returns>The services in deployment order, preserving the original order where possible.</returns>
+    /// <exception cref="SwarmException">Services are swapping ports with each other (FailedPrecondition).</exception>
     public static List<ServiceSpec> Order(IEnumerable<ServiceSpec> services, DeployedStack deployed)
     {
         List<ServiceSpec> rest = [.. services],
@@ -76,8 +76,8 @@ internal static class StackConflicts
         );
         while (rest.Count > 0)
         {
-            // A service gets a port after its former service has released it. If another service must complete first, it gets its new spec
-            // first. Otherwise its old result would start the update of this service.
+            // A service can take over a port only after its current owner releases it. A dependency that must run to completion is also
+            // updated first; otherwise its previous run would unblock this service's update.
             IEnumerable<ServiceSpec> free = rest.Where(s => !rest.Exists(o => HoldsPort(o, s)));
             ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => StartOrder.MustComplete(s.Annotations, o.Annotations.Name)))
                 ?? free.FirstOrDefault()
@@ -97,8 +97,10 @@ internal static class StackConflicts
             && FindPort(spec, old.Spec, old.Endpoint) is not null;
     }
 
-    /// <summary>Rejects a service that begins to write to the volume of one that the stack no longer contains. It was probably renamed.</summary>
-    /// <exception cref="SwarmException">FailedPrecondition: there is such a service.</exception>
+    /// <summary>
+    /// Rejects a service that would start writing to the volume of a service dropped from the file, which usually indicates a rename.
+    /// </summary>
+    /// <exception cref="SwarmException">Both services would write to the volume (FailedPrecondition).</exception>
     public static void RequireOneWriter(Stack stack, DeployedStack deployed)
     {
         IEnumerable<string> conflicts =
@@ -162,7 +164,7 @@ internal static class StackConflicts
         }
     }
 
-    // The allocator may not have processed a network yet.
+    // Include the spec's subnets, because the allocator may not have processed the network yet.
     private static IEnumerable<IPNetwork> GetSubnets(Network network) =>
         network
             .GetSubnets()

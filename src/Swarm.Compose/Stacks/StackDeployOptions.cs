@@ -8,42 +8,42 @@ namespace Swarm.Compose;
 public sealed class StackDeployOptions
 {
     /// <summary>
-    /// Gets or sets whether services, networks, secrets and configs that the stack no longer contains are removed. Volumes on the nodes stay.
+    /// Gets or sets whether to remove services, networks, secrets and configs that are no longer in the stack. Local volumes are kept.
     /// Default: false.
     /// </summary>
     public bool Prune { get; set; }
 
     /// <summary>
-    /// Gets or sets whether a service may begin to write to the local volume of a service that the stack no longer contains, and that is not
-    /// pruned. Default: false, because a renamed database would damage its files.
+    /// Gets or sets whether a service may start writing to the local volume of a service that was dropped from the stack but not pruned.
+    /// Default: false, because renaming a database service would leave two instances corrupting the same files.
     /// </summary>
     public bool AllowTwoWriters { get; set; }
 
     /// <summary>
-    /// Gets or sets the resolver that asks registries for the digests of images, so that all nodes run the same image. Default: null, which
-    /// means that each node pulls the current image of the tag.
+    /// Gets or sets the resolver that pins images to registry digests, so that all nodes run the same image. Default: null, which lets each
+    /// node pull whatever the tag currently points to.
     /// </summary>
     public ImageResolver? Images { get; set; }
 
     /// <summary>
-    /// Gets or sets whether <see cref="Images"/> is also used if the file has the same image as before. Then a new image with the same tag
+    /// Gets or sets whether <see cref="Images"/> also resolves unchanged image references, so that a new image pushed to the same tag
     /// updates the service. Default: true.
     /// </summary>
     public bool ResolveUnchangedImages { get; set; } = true;
 
-    /// <summary>Gets or sets whether the nodes receive the credentials of <c>docker login</c>, to pull private images. Default: false.</summary>
+    /// <summary>
+    /// Gets or sets whether to send <c>docker login</c> credentials to the nodes so that they can pull private images. Default: false.
+    /// </summary>
     public bool WithRegistryCredentials { get; set; }
 
     /// <summary>
-    /// Gets the names of secrets that are created, but never changed. Use this for generated values, which the programs of the stack already
-    /// know. The names start with the name of the stack. Default: none.
+    /// Gets the stack-prefixed names of secrets that are created if missing but never updated. Use this for generated values that running
+    /// services already rely on. Default: none.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ISet<string> KeptSecrets { get; } = new HashSet<string>(StringComparer.Ordinal);
 
-    /// <summary>
-    /// Gets or sets the receiver of each change. The deployment continues when <c>Report</c> returns. Default: none.
-    /// </summary>
+    /// <summary>Gets or sets a progress reporter that receives each change. <c>Report</c> is called synchronously. Default: none.</summary>
     public IProgress<StackChange>? Progress { get; set; }
 }

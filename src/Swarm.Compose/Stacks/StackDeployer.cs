@@ -7,18 +7,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Deploys one stack: performs the changes of <see cref="StackPlan"/>. Not thread-safe.</summary>
-/// <param name="client">The client of the cluster.</param>
+/// <summary>Deploys a stack by applying the changes from <see cref="StackPlan"/>. Not thread-safe.</summary>
+/// <param name="client">The cluster client.</param>
 /// <param name="stack">The desired state.</param>
-/// <param name="options">The options of the user.</param>
+/// <param name="options">The deployment options.</param>
 internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeployOptions options) : IProgress<StackChange>
 {
     private readonly SecretAndConfigDeployer _data = new(client);
     private readonly List<StackChange> _changes = [];
 
-    /// <summary>Deploys the stack. It can be called once.</summary>
-    /// <param name="cancellationToken">Cancels the deployment. A part of the changes can be done already.</param>
-    /// <returns>The changes and the services.</returns>
+    /// <summary>Deploys the stack. Call this method only once.</summary>
+    /// <param name="cancellationToken">Cancels the deployment. Some changes may already have been applied.</param>
+    /// <returns>The applied changes and the stack's services.</returns>
     /// <exception cref="SwarmException">An external object is missing, or a change failed.</exception>
     public async Task<StackDeployment> DeployAsync(CancellationToken cancellationToken)
     {
@@ -38,7 +38,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
             await PrepareAsync(change, deployed, cancellationToken);
         }
 
-        // The services need the ids of the new objects.
+        // Reload the stack, because the services need the IDs of the objects just created.
         deployed = await client.GetStackAsync(stack.Name, cancellationToken);
         var handles = new List<ServiceHandle>();
         Dictionary<string, StackChange> changes = StackPlan
@@ -66,7 +66,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
     // These removals must wait, because services use their old networks, secrets and configs until they are updated.
     private static bool IsDependencyRemoval(StackChange change) => change.Kind != ObjectKind.Service && change.Action == StackAction.Remove;
 
-    // Without this check, the first services would already run when the error occurs.
+    // Check up front, so that a missing external object does not leave the stack partially deployed.
     private void RequireExternal(DeployedStack deployed)
     {
         foreach (StackReference external in stack.External)
@@ -92,7 +92,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
     {
         if (change is { Action: StackAction.Update })
         {
-            // Only the managers know whether the data of a secret differs.
+            // Report after applying, because only the managers can tell whether a secret's data changed.
             bool hasChanged = await ApplyAsync(change, deployed, cancellationToken);
             Report(hasChanged ? change : change with { Action = StackAction.Keep });
         }
@@ -162,7 +162,8 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         };
     }
 
-    // After an automatic rollback, the file confirms the restored spec. The same spec restarts no task, but removes the failed status.
+    // If the file matches the spec restored by an automatic rollback, resubmit it. This clears the failed update status without restarting
+    // tasks.
     private async Task<ServiceHandle> KeepAsync(Service service, CancellationToken cancellationToken) =>
         service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted }
             ? await client.Services.UpdateAsync(service.Id, static stored => stored, cancellationToken)

@@ -21,34 +21,34 @@ public sealed class StackDeployment
         Remaining = remaining;
     }
 
-    /// <summary>Gets the changes, in their order.</summary>
+    /// <summary>Gets the changes in the order they were applied.</summary>
     public IReadOnlyList<StackChange> Changes { get; }
 
-    /// <summary>Gets all services of the stack, also those that have not changed.</summary>
+    /// <summary>Gets all services in the stack, including unchanged ones.</summary>
     public IReadOnlyList<ServiceHandle> Services { get; }
 
-    /// <summary>Gets the images for which no registry returned a digest, with the reasons.</summary>
+    /// <summary>Gets warnings about gateway labels and about images whose digests could not be resolved.</summary>
     public IReadOnlyList<string> Warnings { get; }
 
     /// <summary>
-    /// Gets the networks, secrets and configs that the stack no longer contains, but that <see cref="StackDeployOptions.Prune"/> did not remove,
-    /// with the reasons. After <see cref="WaitAsync"/>, <see cref="StackExtensions.PruneStackAsync"/> can remove them.
+    /// Gets the obsolete networks, secrets and configs that <see cref="StackDeployOptions.Prune"/> could not remove, with the reason for
+    /// each. To remove them, call <see cref="StackExtensions.PruneStackAsync"/> after <see cref="WaitAsync"/>.
     /// </summary>
     public IReadOnlyList<string> Remaining { get; }
 
-    /// <summary>Waits until exactly the tasks of the current specs run.</summary>
-    /// <param name="options">The timeout for all services together. Default: all default values.</param>
-    /// <param name="progress"><c>Report</c> is called for each change of a service, also for several services at the same time.</param>
+    /// <summary>Waits until every service's running tasks match its current spec.</summary>
+    /// <param name="options">The wait options, or null for the defaults. The timeout applies to the stack as a whole.</param>
+    /// <param name="progress">Receives each service's progress. <c>Report</c> may be called concurrently for different services.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>Completes when all services have converged.</returns>
-    /// <exception cref="SwarmException">Some services do not converge. The message contains the reason of each service.</exception>
+    /// <returns>A task that completes when all services have converged.</returns>
+    /// <exception cref="SwarmException">One or more services failed to converge. The message gives the reason for each.</exception>
     public async Task WaitAsync(
         ServiceWaitOptions? options = null,
         IProgress<ServiceProgress>? progress = null,
         CancellationToken cancellationToken = default
     )
     {
-        // All waits start now, so they end after the same timeout.
+        // Start all waits together so that they share a deadline.
         Task[] waits =
         [
             .. Services.Select(service =>
@@ -77,9 +77,11 @@ public sealed class StackDeployment
         }
     }
 
-    /// <summary>Gets whether the deployment has not changed a service. An earlier update of it can have failed, which says nothing now.</summary>
-    /// <param name="serviceId">The id of the service.</param>
-    /// <returns>True if the cluster already had the spec of the stack.</returns>
+    /// <summary>
+    /// Determines whether this deployment left a service unchanged. If so, any failed update status belongs to an earlier update.
+    /// </summary>
+    /// <param name="serviceId">The service ID.</param>
+    /// <returns>True if the service already matched the stack's spec.</returns>
     public bool IsUnchanged(string serviceId) =>
         Changes.Any(c => c.Action == StackAction.Keep && c.Kind == ObjectKind.Service && c.Id == serviceId);
 }

@@ -11,16 +11,15 @@ namespace Swarm.Compose;
 public static class StackExtensions
 {
     /// <summary>
-    /// Creates and updates the objects of a stack. Objects that have not changed stay as they are. This method does not wait for the tasks:
-    /// use <see cref="StackDeployment.WaitAsync"/>.
+    /// Creates or updates a stack's objects, skipping unchanged ones. This method does not wait for tasks to start; use
+    /// <see cref="StackDeployment.WaitAsync"/> for that.
     /// </summary>
     /// <param name="stack">The stack, for example from <see cref="ComposeFile.Load(string, string[])"/>.</param>
-    /// <param name="options">The options. Default: all default values.</param>
-    /// <param name="cancellationToken">Cancels the deployment. A part of the changes can be done already.</param>
-    /// <returns>The changes and the services.</returns>
+    /// <param name="options">The deployment options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the deployment. Some changes may already have been applied.</param>
+    /// <returns>The applied changes and the stack's services.</returns>
     /// <exception cref="SwarmException">
-    /// NotFound: an external object does not exist, so nothing has changed. Other codes: a change failed. Correct the problem, and deploy the
-    /// stack again.
+    /// An external object is missing (NotFound, thrown before any changes are made), or a change failed. Fix the problem and redeploy.
     /// </exception>
     public static Task<StackDeployment> DeployStackAsync(
         this SwarmClient client,
@@ -35,15 +34,15 @@ public static class StackExtensions
     }
 
     /// <summary>
-    /// Removes the networks, secrets and configs that a stack no longer contains. <see cref="DeployStackAsync"/> with
-    /// <see cref="StackDeployOptions.Prune"/> also does this. But while a service is updated, the objects that it used before stay: the service
-    /// could not return to them.
+    /// Removes the networks, secrets and configs that are no longer in a stack, as <see cref="DeployStackAsync"/> does with
+    /// <see cref="StackDeployOptions.Prune"/>. While a service is updating, the objects it previously used are kept so that it can roll
+    /// back.
     /// </summary>
     /// <param name="stack">The deployed stack.</param>
-    /// <param name="progress">Receives each removed object. The method continues when <c>Report</c> returns. Default: none.</param>
-    /// <param name="cancellationToken">Cancels the calls. A part of the objects can be removed already.</param>
-    /// <returns>The objects that stay, with the reasons.</returns>
-    /// <exception cref="SwarmException">The cluster cannot be read.</exception>
+    /// <param name="progress">Receives each removal. <c>Report</c> is called synchronously. Default: none.</param>
+    /// <param name="cancellationToken">Cancels the calls. Some objects may already have been removed.</param>
+    /// <returns>The objects that could not be removed, with the reason for each.</returns>
+    /// <exception cref="SwarmException">The cluster state could not be read.</exception>
     public static async Task<IReadOnlyList<string>> PruneStackAsync(
         this SwarmClient client,
         Stack stack,
@@ -77,8 +76,8 @@ public static class StackExtensions
         return remaining;
     }
 
-    /// <summary>Finds the objects of a stack in the cluster.</summary>
-    /// <param name="name">The name of the stack.</param>
+    /// <summary>Gets a stack's deployed objects.</summary>
+    /// <param name="name">The stack name.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The objects. Use <see cref="StackPlan.Create"/> to compare them with a file.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
@@ -121,14 +120,14 @@ public static class StackExtensions
         ];
     }
 
-    /// <summary>Removes all objects of a stack: services, secrets, configs and networks. Volumes on the nodes stay.</summary>
-    /// <param name="name">The name of the stack.</param>
-    /// <param name="wait">The timeout to wait until all tasks have ended. Default: null, which means that the method does not wait.</param>
-    /// <param name="progress">Receives each change. The method continues when <c>Report</c> returns. Default: none.</param>
-    /// <param name="cancellationToken">Cancels the calls. A part of the objects can be removed already.</param>
-    /// <returns>The removed objects. Empty if the cluster has no object of the stack.</returns>
+    /// <summary>Removes a stack's services, secrets, configs and networks. Local volumes are kept.</summary>
+    /// <param name="name">The stack name.</param>
+    /// <param name="wait">How long to wait for the tasks to stop. Default: null, which returns without waiting.</param>
+    /// <param name="progress">Receives each change. <c>Report</c> is called synchronously. Default: none.</param>
+    /// <param name="cancellationToken">Cancels the calls. Some objects may already have been removed.</param>
+    /// <returns>The removed objects, or an empty list if the stack does not exist.</returns>
     /// <exception cref="SwarmException">
-    /// Some objects were not removed, for example because a service of another stack uses them. All others are removed.
+    /// Some objects could not be removed, for example because another stack uses them. The rest were removed.
     /// </exception>
     public static async Task<IReadOnlyList<StackChange>> RemoveStackAsync(
         this SwarmClient client,
@@ -151,7 +150,7 @@ public static class StackExtensions
             }
             else
             {
-                // The tasks of all services end at the same time.
+                // Stop all services in parallel.
                 ends.Add(client.Services.RemoveAsync(service.Id, wait, cancellationToken));
             }
         }
@@ -201,7 +200,7 @@ public static class StackExtensions
             _ => client.Networks.RemoveAsync(id, cancellationToken),
         };
 
-    // Finds a service that used an object before its update. Until the new tasks run, the service can return to its previous spec.
+    // Finds a service that is still updating and would need the object to roll back.
     private static async Task<string?> FindUpdateAsync(
         SwarmClient client,
         DeployedStack deployed,

@@ -6,22 +6,24 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Adds digests and credentials to the images of a stack. Not thread-safe.</summary>
+/// <summary>Adds digests and registry credentials to a stack's images. Not thread-safe.</summary>
 internal sealed class StackImages(StackDeployOptions options)
 {
     private readonly Dictionary<string, ResolvedImage?> _resolved = new(StringComparer.Ordinal);
     private readonly List<string> _warnings = [];
 
-    /// <summary>Gets the images for which no registry returned a digest.</summary>
+    /// <summary>Gets warnings about images whose digests could not be resolved.</summary>
     public IReadOnlyList<string> Warnings => _warnings;
 
     /// <summary>
-    /// Gets whether the cluster has the image of the file. The label has the image of the last deployment, but other commands can have changed the
-    /// image since then.
+    /// Determines whether the file's image is already deployed. The image label alone is not enough, because other commands may have
+    /// changed the image since the last deployment.
     /// </summary>
-    /// <param name="image">The valid image of the file.</param>
-    /// <param name="stored">The spec that the cluster has. Null for a new service.</param>
-    /// <returns>True if the file has the same image as before, and the cluster has this image, with any digest if the file has none.</returns>
+    /// <param name="image">The validated image reference from the file.</param>
+    /// <param name="stored">The deployed spec, or null for a new service.</param>
+    /// <returns>
+    /// True if the file's image is unchanged and the service still uses it. Any digest matches if the file specifies none.
+    /// </returns>
     public static bool IsDeployed(string image, ServiceSpec? stored)
     {
         bool isSameFile = stored?.Annotations?.Labels.TryGetValue(StackLabels.Image, out string? deployed) == true && deployed == image;
@@ -36,12 +38,12 @@ internal sealed class StackImages(StackDeployOptions options)
             && (desired.Digest is null || desired.Digest == actual.Digest);
     }
 
-    /// <summary>Prepares the image of a service.</summary>
-    /// <param name="desired">The spec of the stack. It does not change.</param>
-    /// <param name="stored">The spec that the cluster has. Null for a new service.</param>
+    /// <summary>Prepares a service's image for deployment.</summary>
+    /// <param name="desired">The spec from the stack. It is not modified.</param>
+    /// <param name="stored">The deployed spec, or null for a new service.</param>
     /// <param name="cancellationToken">Cancels the requests.</param>
-    /// <returns>The spec with the digest and the credentials, as the options say.</returns>
-    /// <exception cref="SwarmException">The image or the stored credentials are not valid.</exception>
+    /// <returns>The spec, with the digest and credentials added if the options request them.</returns>
+    /// <exception cref="SwarmException">The image reference or the stored credentials are invalid.</exception>
     public async Task<ServiceSpec> PrepareAsync(ServiceSpec desired, ServiceSpec? stored, CancellationToken cancellationToken)
     {
         if (desired.Task.Container is not { Image: { Length: > 0 } image })
@@ -66,7 +68,7 @@ internal sealed class StackImages(StackDeployOptions options)
         return spec;
     }
 
-    // As in Docker, a registry that does not respond is not an error: the nodes may be able to use it, or may already have the image.
+    // As in Docker, an unreachable registry is only a warning: the nodes may be able to reach it, or may already have the image.
     private async Task<ResolvedImage?> ResolveAsync(
         ImageResolver resolver,
         string image,

@@ -6,23 +6,23 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose;
 
-/// <summary>Compares a stack with its objects in the cluster, and decides what to do. Pure and thread-safe.</summary>
+/// <summary>Computes the changes needed to bring the cluster in line with a stack. Pure and thread-safe.</summary>
 public static class StackPlan
 {
     /// <summary>Plans a deployment.</summary>
     /// <remarks>
-    /// <para>Networks and volumes never change. So a file with another definition of an existing network or volume is rejected.</para>
-    /// <para>The cluster never returns the data of secrets, so existing secrets always have the action <see cref="StackAction.Update"/>. If
-    /// their data and labels are the same, nothing happens.</para>
+    /// <para>Networks and volumes are immutable, so a file that redefines an existing one is rejected.</para>
+    /// <para>The cluster never returns secret data, so existing secrets are always planned as <see cref="StackAction.Update"/>. The update
+    /// is a no-op if the data and labels are unchanged.</para>
     /// </remarks>
     /// <param name="stack">The desired state.</param>
-    /// <param name="deployed">The objects that exist.</param>
+    /// <param name="deployed">The currently deployed objects.</param>
     /// <param name="prune">True to remove the objects that the stack no longer contains. Default: false.</param>
     /// <param name="allowTwoWriters">See <see cref="StackDeployOptions.AllowTwoWriters"/>. Default: false.</param>
-    /// <returns>The changes in their order: each object exists while a service needs it.</returns>
+    /// <returns>The changes, ordered so that each object exists for as long as a service needs it.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the definition of an existing network or volume has changed, or the mode of a service. Or another object has a name,
-    /// a port or a subnet that the stack needs. Or a service would write to the volume of one that the stack no longer contains.
+    /// The stack redefines an existing network or volume, changes a service's mode, needs a name, port or subnet that is in use, or would
+    /// write to the volume of a service dropped from the file (FailedPrecondition).
     /// </exception>
     public static IReadOnlyList<StackChange> Create(Stack stack, DeployedStack deployed, bool prune = false, bool allowTwoWriters = false)
     {
@@ -39,7 +39,7 @@ public static class StackPlan
             StackConflicts.RequireOneWriter(stack, deployed);
         }
 
-        // New data becomes a new version, which the services then use.
+        // Changed config data creates a new version, so the services that use it must be updated.
         HashSet<string> changed =
         [
             .. stack
@@ -52,7 +52,7 @@ public static class StackPlan
             ServiceSpec next = Complete(service, stored?.Spec, deployed);
             if (UsesAny(service.Task, changed))
             {
-                // The new version has no id yet, but it will replace the tasks.
+                // The new config version has no ID yet, so simulate the task replacement it will cause.
                 next.Task.ForceUpdate++;
             }
 
@@ -78,10 +78,10 @@ public static class StackPlan
         ];
     }
 
-    /// <summary>Finds the networks, secrets and configs of a stack that its file no longer contains.</summary>
+    /// <summary>Finds a stack's deployed networks, secrets and configs that are no longer in its file.</summary>
     /// <param name="stack">The desired state.</param>
-    /// <param name="deployed">The objects that exist.</param>
-    /// <returns>The removal of each object.</returns>
+    /// <param name="deployed">The currently deployed objects.</param>
+    /// <returns>A removal for each object.</returns>
     internal static IEnumerable<StackChange> FindUnused(Stack stack, DeployedStack deployed)
     {
         HashSet<(ObjectKind, string)> used =
@@ -96,16 +96,16 @@ public static class StackPlan
         return all.Where(o => !used.Contains(Key(o.Kind, o.GetAnnotations())))
             .Select(static o => new StackChange(StackAction.Remove, o.Kind, o.Name, o.Id));
 
-        // The file contains all versions of a secret if it contains its name.
+        // Key secrets and configs by their original name, so that one entry in the file covers all versions.
         static (ObjectKind Kind, string Name) Key(ObjectKind kind, Annotations? annotations) =>
             (kind, (kind == ObjectKind.Network ? annotations?.Name ?? "" : DataVersion.Of(annotations).Name).ToLowerInvariant());
     }
 
-    /// <summary>Creates the spec that the cluster must store for a service.</summary>
-    /// <param name="desired">The spec of the stack. It does not change.</param>
-    /// <param name="stored">The spec that the cluster has. Null for a new service.</param>
-    /// <param name="deployed">The objects to which the spec refers.</param>
-    /// <returns>A new spec with the ids of existing objects, and with the values that a deployment keeps.</returns>
+    /// <summary>Builds the final spec to submit for a service.</summary>
+    /// <param name="desired">The spec from the stack. It is not modified.</param>
+    /// <param name="stored">The deployed spec, or null for a new service.</param>
+    /// <param name="deployed">The deployed objects, used to resolve references.</param>
+    /// <returns>A new spec with names resolved to IDs, and with the values that carry over between deployments.</returns>
     internal static ServiceSpec Complete(ServiceSpec desired, ServiceSpec? stored, DeployedStack deployed)
     {
         ServiceSpec spec = ScaledReplicas
@@ -114,13 +114,13 @@ public static class StackPlan
         ResolveNames(spec.Task, deployed);
         if (stored?.Annotations?.Labels.TryGetValue(TraceLabel.Name, out string? trace) == true)
         {
-            // Managers set this label for each call.
+            // Managers set this label on every call, so it must not count as a change.
             spec.Annotations.Labels[TraceLabel.Name] = trace;
         }
 
         if (stored?.Task is { } task)
         {
-            // Otherwise all tasks would restart.
+            // Carry over the counter, because changing it would restart every task.
             spec.Task.ForceUpdate = task.ForceUpdate;
             if (spec.Task.Container is { } container && task.Container is { } running)
             {
@@ -138,7 +138,7 @@ public static class StackPlan
         return spec;
     }
 
-    // The networks of a stack have its label.
+    // Searches only the networks that carry this stack's label.
     private static Network? FindOwn(DeployedStack deployed, NetworkSpec network) =>
         deployed.Networks.FirstOrDefault(n =>
             string.Equals(ObjectNaming.GetName(n), network.Annotations.Name, StringComparison.OrdinalIgnoreCase)
@@ -225,8 +225,8 @@ public static class StackPlan
         }
     }
 
-    // The cluster has the image with the digest of an earlier deployment. If the digest is the same, the platforms are the same, too, although
-    // other programs can list them in another way.
+    // Keeps the digest pinned by an earlier deployment. The platform list is kept too, because other tools may list the same digest's
+    // platforms differently.
     private static void KeepDigest(ServiceSpec spec, ServiceSpec stored)
     {
         string image = spec.Task.Container.Image;

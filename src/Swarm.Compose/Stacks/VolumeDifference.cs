@@ -5,17 +5,17 @@ using Swarm.Core;
 namespace Swarm.Compose;
 
 /// <summary>
-/// Compares the volumes of a stack with the volumes of its running services. A node ignores the options of a volume that exists already, so
-/// its tasks would get the old data.
+/// Compares a stack's volumes with those of its running services. Nodes ignore the options for a volume that already exists, so tasks would
+/// silently get the old volume.
 /// </summary>
 internal static class VolumeDifference
 {
     private const string DefaultDriver = "local";
 
-    /// <summary>Rejects a stack that has another definition of an existing volume.</summary>
+    /// <summary>Rejects a stack that redefines an existing volume.</summary>
     /// <param name="stack">The desired state.</param>
-    /// <param name="deployed">The objects that exist.</param>
-    /// <exception cref="SwarmException">FailedPrecondition: a volume has another driver or other options.</exception>
+    /// <param name="deployed">The currently deployed objects.</param>
+    /// <exception cref="SwarmException">A volume's driver or options have changed (FailedPrecondition).</exception>
     public static void RequireNone(Stack stack, DeployedStack deployed)
     {
         ILookup<string, (Mount Mount, string Service)> existing = deployed
@@ -35,7 +35,7 @@ internal static class VolumeDifference
         }
     }
 
-    // The options of external volumes are unknown. Only the volumes of stacks have the label.
+    // Skip external volumes, whose options are unknown. They lack the stack label.
     private static IEnumerable<Mount> GetVolumes(ServiceSpec? spec) =>
         (spec?.Task?.Container?.Mounts ?? []).Where(static m =>
             m.Type == Mount.Types.Type.Volume && m.Source.Length > 0 && m.VolumeOptions?.Labels.ContainsKey(StackLabels.Namespace) == true

@@ -3,16 +3,16 @@ using System.Text;
 
 namespace Swarm.Compose;
 
-/// <summary>Reads files with variables: NAME=VALUE. Lines that start with <c>#</c> are comments.</summary>
+/// <summary>Parses env files made of NAME=VALUE lines. Lines that start with <c>#</c> are comments.</summary>
 internal static class VariableFile
 {
     /// <summary>
-    /// Reads the environment of a container. As in <c>docker stack deploy</c>, quotes and comments after a value are a part of the value.
+    /// Parses a container's <c>env_file</c>. As in <c>docker stack deploy</c>, quotes and trailing comments are part of the value.
     /// </summary>
-    /// <param name="file">The name of the file, for error messages.</param>
-    /// <param name="text">The text of the file.</param>
-    /// <param name="find">Gets the value of a variable. A line without <c>=</c> gets its value here, or is ignored.</param>
-    /// <returns>The variables. Each value knows its line.</returns>
+    /// <param name="file">The file name, for error messages.</param>
+    /// <param name="text">The file contents.</param>
+    /// <param name="find">Looks up the value for a line without <c>=</c>. The line is skipped if this returns null.</param>
+    /// <returns>The variables, with their source locations.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A line has no name, or its name contains a space.</exception>
     public static IEnumerable<ComposeEntry> ReadEnvironment(string file, string text, Func<string, string?> find)
     {
@@ -37,17 +37,17 @@ internal static class VariableFile
         }
     }
 
-    /// <summary>Reads variables for the Compose files themselves, in the format of Docker Compose.</summary>
+    /// <summary>Parses an env file, in Docker Compose format, that supplies variables for interpolating Compose files.</summary>
     /// <remarks>
-    /// <para>A comment can follow a value after a space. <c>export</c> before a name has no effect.</para>
-    /// <para>Quoted values can have several lines. Without quotes and in double quotes, variables are replaced. Only in double quotes,
-    /// escapes such as <c>\n</c> have a meaning.</para>
+    /// <para>An inline comment must be preceded by a space. A leading <c>export</c> is ignored.</para>
+    /// <para>Quoted values can span lines. Unquoted and double-quoted values are interpolated. Escapes such as <c>\n</c> are recognized
+    /// only in double quotes.</para>
     /// </remarks>
-    /// <param name="file">The name of the file, for error messages.</param>
-    /// <param name="text">The text of the file.</param>
-    /// <param name="expand">Replaces the variables in a value. It is called before the next value is read.</param>
-    /// <returns>The variables. A name without a value is missing: it means the variable of the user.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The text has another format.</exception>
+    /// <param name="file">The file name, for error messages.</param>
+    /// <param name="text">The file contents.</param>
+    /// <param name="expand">Interpolates a value. It is called before the next value is read.</param>
+    /// <returns>The variables. Names without a value are omitted, so the user's environment supplies them.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The file is malformed.</exception>
     public static IEnumerable<KeyValuePair<string, string>> ReadVariables(
         string file,
         string text,
@@ -69,7 +69,7 @@ internal static class VariableFile
             line = isExport ? line[Export.Length..].TrimStart() : line;
             var at = new ComposePosition(file, i + 1, "");
 
-            // As in YAML, a colon can also separate the value.
+            // A YAML-style colon is also accepted as the separator.
             int separator = line.AsSpan().IndexOfAny('=', ':');
             string name = (separator < 0 ? line : line[..separator]).TrimEnd();
             RequireName(at, name);
@@ -81,7 +81,7 @@ internal static class VariableFile
             string value = line[(separator + 1)..].TrimStart();
             if (value.Length > 0 && value[0] is '"' or '\'')
             {
-                // The spaces at the end of a line belong to a value with several lines.
+                // Use the untrimmed line, because trailing whitespace is significant in a multiline value.
                 int start = lines[i].IndexOf(value[0], lines[i].IndexOf(line[separator], StringComparison.Ordinal));
                 value = lines[i][start..];
                 int end;
@@ -113,14 +113,14 @@ internal static class VariableFile
         }
     }
 
-    /// <summary>Gets whether a value has quotes at both ends.</summary>
-    /// <returns>True if the user probably does not want the quotes.</returns>
+    /// <summary>Determines whether a value is enclosed in matching quotes.</summary>
+    /// <returns>True if the value is quoted.</returns>
     public static bool IsQuoted(string value) => value.Length >= 2 && value[0] is '"' or '\'' && value[^1] == value[0];
 
     private static void RequireName(ComposePosition at, string name) =>
         ComposeRules.Value.Require(name.Length > 0 && !name.Any(char.IsWhiteSpace), at, "use NAME=VALUE, with a name without spaces");
 
-    // A backslash protects the next character.
+    // A backslash escapes the next character.
     private static int FindClosingQuote(string value)
     {
         for (int i = 1; i < value.Length; i++)
@@ -136,7 +136,7 @@ internal static class VariableFile
         return -1;
     }
 
-    // A backslash before any other character is a normal character. The result can contain variables, so a protected dollar sign becomes $$.
+    // Unrecognized escapes are kept literally. The result is interpolated next, so an escaped dollar sign becomes $$.
     private static string Unescape(string text)
     {
         const string Letters = "abfnrtv\\\"";

@@ -4,26 +4,26 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>Replaces variables in a text. The Compose specification defines the operators.</summary>
+/// <summary>Interpolates variables in a string, using the operators from the Compose specification.</summary>
 /// <remarks>
-/// <c>$NAME</c> and <c>${NAME}</c> are the value. After the name, an operator can follow: <c>-</c> and a default, <c>+</c> and a replacement
-/// for a variable that is set, or <c>?</c> and an error. With a colon before the operator, an empty value counts as missing. The text after
-/// an operator can contain variables. <c>$$</c> is a dollar sign.
+/// <c>$NAME</c> and <c>${NAME}</c> expand to the value. <c>${NAME-default}</c> supplies a default, <c>${NAME+replacement}</c> substitutes
+/// if the variable is set, and <c>${NAME?error}</c> fails if it is not. A colon before the operator treats an empty value as unset.
+/// Expressions can be nested. <c>$$</c> is a literal dollar sign.
 /// </remarks>
-/// <param name="at">The place of the text, for error messages.</param>
-/// <param name="find">Gets the value of a variable. Null if it is not set.</param>
-/// <param name="report">Receives each variable that is not set and has no operator. An empty text replaces it.</param>
+/// <param name="at">The string's location, for error messages.</param>
+/// <param name="find">Returns a variable's value, or null if it is not set.</param>
+/// <param name="report">Called for each unset variable used without an operator. Such variables expand to an empty string.</param>
 internal sealed class VariableInterpolation(ComposePosition at, Func<string, string?> find, Action<string> report)
 {
-    // Each level of nested variables needs memory on the stack.
+    // Limits recursion so that nested variables cannot overflow the stack.
     private const int MaxDepth = 20;
 
-    // A text can be a complete file.
+    // Limits how much an error message quotes, because a value can be an entire file.
     private const int MaxQuote = 80;
 
     /// <summary>Replaces all variables.</summary>
-    /// <returns>The text with the values.</returns>
-    /// <exception cref="SwarmException">The text is not valid, or a required variable has no value.</exception>
+    /// <returns>The interpolated string.</returns>
+    /// <exception cref="SwarmException">An expression is malformed, or a required variable has no value.</exception>
     public string Expand(string text) => Expand(text, 0);
 
     private string Expand(string text, int depth)
@@ -59,7 +59,7 @@ internal sealed class VariableInterpolation(ComposePosition at, Func<string, str
         return result.Append(text, next, text.Length - next).ToString();
     }
 
-    // Finds the closing brace. The text after an operator can contain other variables with braces.
+    // Finds the matching closing brace, skipping nested ${...} expressions.
     private int FindEnd(string text, int start)
     {
         int open = 1;

@@ -3,14 +3,14 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>A mapping from keys to values, in the order of the file. Immutable.</summary>
-/// <param name="at">The place of the mapping.</param>
-/// <param name="entries">The keys and values. Each key occurs once.</param>
-/// <param name="merge">What happens to the value of an earlier file.</param>
+/// <summary>A YAML mapping that preserves key order. Immutable.</summary>
+/// <param name="at">The source location.</param>
+/// <param name="entries">The entries, whose keys must be unique.</param>
+/// <param name="merge">How this value merges with one from an earlier file.</param>
 internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry> entries, MergeMode merge = MergeMode.Combine)
     : ComposeNode(at, 1 + entries.Sum(static e => e.Value.Size), merge)
 {
-    /// <summary>A mapping without keys.</summary>
+    /// <summary>An empty mapping.</summary>
     public static readonly ComposeMap Empty = new(new ComposePosition("", 0, ""), []);
 
     /// <summary>Gets the keys and values.</summary>
@@ -21,61 +21,61 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     public override string Kind => "a mapping";
 
     /// <summary>Finds a value.</summary>
-    /// <returns>The value. Null if there is no such key, or if it has no value.</returns>
+    /// <returns>The value, or null if the key is missing or has no value.</returns>
     public ComposeNode? Find(string key) => FindAny(key) is { IsNull: false } value ? value : null;
 
-    /// <summary>Finds a value, also if it is empty. An empty value with the tag <c>!reset</c> removes the value of an earlier file.</summary>
-    /// <returns>The value. Null if there is no such key.</returns>
+    /// <summary>Finds a value even if it is a YAML null, which matters when it carries a <c>!reset</c> tag.</summary>
+    /// <returns>The value, or null if the key is missing.</returns>
     public ComposeNode? FindAny(string key) => entries.FirstOrDefault(e => e.Key == key)?.Value;
 
-    /// <summary>Gets a text.</summary>
-    /// <returns>The text. Empty if there is none.</returns>
+    /// <summary>Gets a string value.</summary>
+    /// <returns>The value, or an empty string if it is missing.</returns>
     public string Text(string key) => (Find(key) as ComposeScalar)?.Text ?? "";
 
-    /// <summary>Gets a text that has a default. An empty text also means the default.</summary>
+    /// <summary>Gets a string value, or the given default if it is missing or empty.</summary>
     public string Text(string key, string otherwise) => Text(key) is { Length: > 0 } text ? text : otherwise;
 
-    /// <summary>Gets a truth value.</summary>
-    /// <returns>False if there is none.</returns>
+    /// <summary>Gets a boolean value.</summary>
+    /// <returns>The value, or false if it is missing.</returns>
     public bool Flag(string key) => Parse(key, ComposeText.ParseFlag, false);
 
     /// <summary>Gets a duration.</summary>
-    /// <returns>The duration. Null if there is none.</returns>
+    /// <returns>The duration, or null if it is missing.</returns>
     public TimeSpan? Time(string key) => (Find(key) as ComposeScalar)?.Parse(GoDuration.Parse);
 
-    /// <summary>Gets the value with the name of a word. The shape of the key has checked the word.</summary>
+    /// <summary>Gets an enum value by name. The key's shape has already validated it.</summary>
     public T Word<T>(string key, T otherwise)
         where T : struct, Enum => SpecText.ParseWord<T>(Text(key)) ?? otherwise;
 
-    /// <summary>Gets a value that has a format.</summary>
+    /// <summary>Gets and parses a scalar value.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="parse">Parses the text.</param>
-    /// <param name="otherwise">The result if there is no value.</param>
+    /// <param name="parse">The parser.</param>
+    /// <param name="otherwise">The default to return if the value is missing.</param>
     /// <returns>The value.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The text has another format.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">The value is not in the expected format.</exception>
     public T Parse<T>(string key, Func<string, T> parse, T otherwise) =>
         Find(key) is ComposeScalar scalar ? scalar.Parse(parse) : otherwise;
 
     /// <summary>Gets a mapping.</summary>
-    /// <returns>The mapping. Null if there is none.</returns>
+    /// <returns>The mapping, or null if it is missing.</returns>
     public ComposeMap? Map(string key) => Find(key) as ComposeMap;
 
-    /// <summary>Gets the values of a list.</summary>
-    /// <returns>The values. Empty if there is no list.</returns>
+    /// <summary>Gets the items in a list.</summary>
+    /// <returns>The items, or an empty list if the key is missing.</returns>
     public IReadOnlyList<ComposeNode> List(string key) => (Find(key) as ComposeList)?.Items ?? [];
 
-    /// <summary>Gets the texts of a list.</summary>
-    /// <returns>The texts. Empty if there is no list.</returns>
+    /// <summary>Gets the strings in a list.</summary>
+    /// <returns>The strings, or an empty sequence if the key is missing.</returns>
     public IEnumerable<string> Texts(string key) => List(key).OfType<ComposeScalar>().Select(static s => s.Text);
 
     public override ComposeNode With(MergeMode mode) => new ComposeMap(At, entries, mode);
 
-    /// <summary>Creates a copy with other entries.</summary>
+    /// <summary>Creates a copy with the specified entries.</summary>
     /// <returns>The copy.</returns>
     public ComposeMap With(IReadOnlyList<ComposeEntry> changed) => new(At, changed, Merge);
 
-    /// <summary>Creates a copy with another value.</summary>
-    /// <param name="key">The key. The copy has it at the same place, or at the end if it is new.</param>
+    /// <summary>Creates a copy with a key set to the specified value.</summary>
+    /// <param name="key">The key. An existing key keeps its position, and a new one is appended.</param>
     /// <returns>The copy.</returns>
     public ComposeMap With(string key, ComposeNode value)
     {
@@ -85,12 +85,12 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
             : With([.. entries, added]);
     }
 
-    /// <summary>Creates a copy without some keys.</summary>
+    /// <summary>Creates a copy without the specified keys.</summary>
     /// <returns>The copy.</returns>
     public ComposeMap Without(params string[] keys) => With([.. entries.Where(e => !keys.Contains(e.Key))]);
 
-    /// <summary>Creates a copy with a value below other mappings, if there is no value yet.</summary>
-    /// <param name="path">The keys that lead to the value. Missing mappings are created.</param>
+    /// <summary>Creates a copy with a value set at a nested path, unless one is already there.</summary>
+    /// <param name="path">The key path. Missing intermediate mappings are created.</param>
     /// <returns>The copy.</returns>
     public ComposeMap WithDefault(ComposeNode value, params ReadOnlySpan<string> path)
     {
@@ -99,7 +99,7 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
             return Find(path[0]) is null ? With(path[0], value) : this;
         }
 
-        // The new value belongs to this file, so the tag !reset of the mapping must not remove it.
+        // A !reset on the parent applies only to earlier files, so turn it into an override to keep the new value.
         ComposeMap below = FindAny(path[0]) switch
         {
             { Merge: MergeMode.Remove } => new ComposeMap(value.At, [], MergeMode.Replace),
@@ -110,5 +110,5 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     }
 }
 
-/// <summary>A key of a mapping, and its value. Immutable.</summary>
+/// <summary>A key/value pair in a mapping. Immutable.</summary>
 internal sealed record ComposeEntry(string Key, ComposePosition At, ComposeNode Value);

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Compose;
 
-/// <summary>Parses single values of Compose files. The errors describe the valid format.</summary>
+/// <summary>Parses Compose scalar values. Error messages describe the expected format.</summary>
 internal static class ComposeText
 {
     /// <summary>The highest mode without special bits: 0777.</summary>
@@ -13,10 +13,10 @@ internal static class ComposeText
     /// <summary>The highest mode with all special bits: 07777.</summary>
     public const uint MaxMode = 0xFFF;
 
-    // With more digits, Docker's floating-point numbers lose a part of the value.
+    // Docker uses floating-point numbers, which lose precision beyond this many digits.
     private const int MaxDigits = 15;
 
-    /// <summary>Parses a truth value, with all words of YAML 1.1.</summary>
+    /// <summary>Parses a boolean in any YAML 1.1 spelling.</summary>
     /// <returns>The value.</returns>
     public static bool ParseFlag(string text) =>
         text.ToLowerInvariant() switch
@@ -26,23 +26,25 @@ internal static class ComposeText
             _ => throw new SwarmException(SwarmErrorCode.InvalidArgument, "use true or false"),
         };
 
-    /// <summary>Parses a number that is not negative.</summary>
+    /// <summary>Parses a non-negative integer.</summary>
     public static ulong ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
             ? number
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3");
 
-    /// <summary>Parses a number that can be negative.</summary>
+    /// <summary>Parses a signed integer.</summary>
     /// <returns>The number.</returns>
     public static long ParseSigned(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? number
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3 or -1");
 
-    /// <summary>Parses the permissions of a file.</summary>
-    /// <param name="text">An octal number that starts with 0, or a decimal number as in JSON: <c>0440</c> and <c>288</c> are the same.</param>
+    /// <summary>Parses a file mode.</summary>
+    /// <param name="text">
+    /// An octal number with a leading 0, or a decimal number as in JSON. <c>0440</c> and <c>288</c> are equivalent.
+    /// </param>
     /// <param name="max">The highest valid mode.</param>
-    /// <returns>The permissions with the bits of Unix.</returns>
+    /// <returns>The Unix mode bits.</returns>
     public static uint ParseMode(string text, uint max)
     {
         string digits = text.StartsWith("0o", StringComparison.Ordinal) ? text[2..] : text;
@@ -52,9 +54,9 @@ internal static class ComposeText
         return isValid && mode <= max ? mode : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use an octal mode such as 0440");
     }
 
-    /// <summary>Gets the text that Docker makes of a value without quotes. It reads numbers and flags, and writes them again.</summary>
+    /// <summary>Normalizes an unquoted value the way Docker does, by parsing and reformatting numbers and booleans.</summary>
     /// <param name="text">The value in the file, for example 1.50, 010, 0x1F or True.</param>
-    /// <returns>The shortest form of a number, for example 1.5, 8 or 31. Other texts and very large numbers stay as they are.</returns>
+    /// <returns>The canonical form, such as 1.5, 8 or 31. Other strings and very large numbers are returned unchanged.</returns>
     public static string Normalize(string text)
     {
         if (text is "True" or "TRUE" or "False" or "FALSE")

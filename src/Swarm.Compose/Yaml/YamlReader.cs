@@ -5,14 +5,14 @@ using YamlDotNet.Core.Events;
 namespace Swarm.Compose;
 
 /// <summary>
-/// Reads a YAML document with the lines of its values. It supports anchors and merge keys (<c>&lt;&lt;</c>). JSON is valid YAML, too.
+/// Parses a YAML or JSON document, recording each value's line number. Supports anchors and merge keys (<c>&lt;&lt;</c>).
 /// </summary>
 internal sealed class YamlReader
 {
-    // With aliases, a small file can describe billions of values.
+    // Aliases can expand a small file into billions of values.
     private const int MaxValues = 200_000;
 
-    // Each level needs memory on the stack.
+    // Limits recursion to prevent a stack overflow.
     private const int MaxDepth = 50;
 
     private const string MergeKey = "<<";
@@ -30,10 +30,10 @@ internal sealed class YamlReader
     }
 
     /// <summary>Reads a document.</summary>
-    /// <param name="file">The name of the file, for error messages.</param>
-    /// <param name="text">The text of the file.</param>
-    /// <returns>The value. Empty files have no value.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The text is not valid. The message contains the line.</exception>
+    /// <param name="file">The file name, for error messages.</param>
+    /// <param name="text">The file contents.</param>
+    /// <returns>The root node, which is a null scalar for an empty file.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The YAML is invalid. The message includes the line number.</exception>
     public static ComposeNode Read(string file, string text)
     {
         var reader = new YamlReader(file, text);
@@ -43,7 +43,7 @@ internal sealed class YamlReader
         }
         catch (Exception e) when (e is YamlException or InvalidOperationException or ArgumentException or EndOfStreamException)
         {
-            // Some errors have no place. They are behind the last event.
+            // Some errors carry no position, so fall back to the end of the last parser event.
             long line = e is YamlException { Start.Index: > 0 } error ? error.Start.Line : reader._parser.Current?.End.Line ?? 1;
             throw ComposeRules.Yaml.Rejection(new ComposePosition(file, (int)line, ""), e.Message.ReplaceLineEndings(" "));
         }
@@ -62,7 +62,7 @@ internal sealed class YamlReader
         ComposeNode root = ReadNode(start, 0);
         _parser.Consume<DocumentEnd>();
 
-        // Some files end with the line "---".
+        // Allow a trailing "---", which starts an empty document.
         while (_parser.TryConsume<DocumentStart>(out DocumentStart? next))
         {
             if (!ReadNode(start, 0).IsNull)
@@ -147,7 +147,7 @@ internal sealed class YamlReader
             entries.Add(new ComposeEntry(key.Value, place, value));
         }
 
-        // The keys of the mapping itself have priority, then the first merged mapping.
+        // Explicit keys take precedence, followed by the merged mappings in order.
         entries.AddRange(merged.Where(e => keys.Add(e.Key)));
         return entries;
     }
@@ -167,7 +167,7 @@ internal sealed class YamlReader
             throw ComposeRules.Yaml.Rejection(at, $"the anchor &{alias.Value.Value} does not exist before this line");
         }
 
-        // Each alias can add the levels of another alias, so the levels of the parser alone are not enough.
+        // Aliases can nest, so add the anchored node's depth to the parser's.
         _values += node.Size;
         RequireSize(at, depth + node.Depth);
         return node;

@@ -8,7 +8,7 @@ namespace Swarm.Compose;
 internal static class YamlWriter
 {
     /// <summary>Writes a document.</summary>
-    /// <returns>The text, with <c>\n</c> at the end of each line.</returns>
+    /// <returns>The YAML, with <c>\n</c> line endings.</returns>
     public static string Write(ComposeNode root)
     {
         using var text = new StringWriter { NewLine = "\n" };
@@ -26,7 +26,7 @@ internal static class YamlWriter
         switch (node)
         {
             case ComposeMap map:
-                // An empty mapping has no form in block style.
+                // Block style cannot represent an empty mapping.
                 MappingStyle style = map.Entries.Count == 0 ? MappingStyle.Flow : MappingStyle.Block;
                 emitter.Emit(new MappingStart(AnchorName.Empty, TagName.Empty, isImplicit: true, style));
                 foreach (ComposeEntry entry in map.Entries)
@@ -62,7 +62,7 @@ internal static class YamlWriter
         }
     }
 
-    // Without quotes, some texts would become numbers, truth values or nothing. The emitter itself adds quotes for special characters.
+    // Quote strings that would otherwise be read as numbers, booleans or null. The emitter already quotes special characters.
     private static ScalarStyle GetStyle(ComposeScalar scalar)
     {
         string text = scalar.Text;
@@ -96,7 +96,7 @@ internal static class YamlWriter
         return ScalarStyle.Plain;
     }
 
-    // Only double quotes keep these line breaks and control characters, and tabs at the ends of a text.
+    // Only double quotes preserve control characters, Unicode line separators, and leading or trailing tabs.
     private static bool NeedsEscapes(string text) =>
         text.Any(static c => (char.IsControl(c) && c is not ('\n' or '\t')) || c is '\u2028' or '\u2029')
         || (text.Length > 0 && (text[0] == '\t' || text[^1] == '\t'));

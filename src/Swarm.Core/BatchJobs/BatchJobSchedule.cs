@@ -6,42 +6,40 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Reads and writes the labels with the times at which the managers start a batch job. Thread-safe.</summary>
-/// <remarks>
-/// SwarmKit's API has no fields for these settings. A manager of SwarmKit keeps the labels, but starts no runs because of them.
-/// </remarks>
+/// <summary>Reads and writes the labels that define a batch job's cron schedule. Thread-safe.</summary>
+/// <remarks>The SwarmKit API has no fields for these settings. A SwarmKit manager preserves the labels but does not act on them.</remarks>
 public static class BatchJobSchedule
 {
     /// <summary>
-    /// The label with the cron expression: minute, hour, day of the month, month and day of the week. Macros such as <c>@daily</c> are also
-    /// valid. A field for seconds is not. As in a crontab, the day of the month or the day of the week is enough if neither begins with *.
+    /// The label that holds the cron expression: minute, hour, day of month, month and day of week. Macros such as <c>@daily</c> are
+    /// supported, but a seconds field is not. As in crontab, if neither day field starts with *, only one of them has to match.
     /// </summary>
     internal const string ExpressionLabel = "swarm.ext.v1.cron";
 
-    /// <summary>The label with the time zone of the expression, for example <c>Europe/Vienna</c>. Default: <c>UTC</c>.</summary>
+    /// <summary>The label that holds the schedule's time zone, such as <c>Europe/Vienna</c>. Default: <c>UTC</c>.</summary>
     internal const string TimeZoneLabel = "swarm.ext.v1.cron-time-zone";
 
     /// <summary>
-    /// The label with the rule for a previous run that has not ended: <c>skip</c> (default), <c>wait</c> or <c>replace</c>.
+    /// The label that sets what happens if the previous run is still in progress: <c>skip</c> (default), <c>wait</c> or <c>replace</c>.
     /// </summary>
     internal const string OverlapLabel = "swarm.ext.v1.cron-overlap";
 
-    /// <summary>The label with the number of seconds that a run can start too late. After this time, it is skipped. Default: 300.</summary>
+    /// <summary>The label that sets how many seconds late a run may start before it is skipped. Default: 300.</summary>
     internal const string DeadlineLabel = "swarm.ext.v1.cron-deadline";
 
     /// <summary>The label that pauses the schedule: <c>true</c> or <c>false</c> (default).</summary>
     internal const string PausedLabel = "swarm.ext.v1.cron-paused";
 
-    /// <summary>The longest deadline: 7 days.</summary>
+    /// <summary>The maximum start deadline, 7 days.</summary>
     internal static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(7);
 
     private static readonly TimeSpan MinDeadline = TimeSpan.FromSeconds(1);
 
     private static readonly string[] Labels = [ExpressionLabel, TimeZoneLabel, OverlapLabel, DeadlineLabel, PausedLabel];
 
-    /// <summary>Reads the schedule of a service.</summary>
-    /// <param name="spec">The spec of the service, or null.</param>
-    /// <returns>The schedule. Null if the service is not a batch job, has no schedule, or has invalid labels.</returns>
+    /// <summary>Reads a service's schedule.</summary>
+    /// <param name="spec">The service spec, or null.</param>
+    /// <returns>The schedule, or null if the service is not a batch job, has no schedule, or has invalid labels.</returns>
     public static CronRule? Find(ServiceSpec? spec)
     {
         if (!BatchJobRuns.IsBatchJob(spec) || LabelValues.Find(spec!.Annotations, ExpressionLabel) is null)
@@ -52,29 +50,31 @@ public static class BatchJobSchedule
         return TryRead(spec.Annotations, out CronRule? schedule, out _) ? schedule : null;
     }
 
-    /// <summary>Gets whether a batch job has a schedule, even if this machine cannot read it.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Determines whether a batch job has a schedule, even one that cannot be parsed on this machine.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool Has(ServiceSpec? spec) =>
         BatchJobRuns.IsBatchJob(spec) && LabelValues.Find(spec!.Annotations, ExpressionLabel) is not null;
 
-    /// <summary>Gets the expression and the time zone of a batch job in words, even if this machine does not know the time zone.</summary>
-    /// <param name="spec">The spec of the service, or null.</param>
-    /// <returns>For example "30 3 * * * (Europe/Vienna)". Empty if the service is not a batch job, or has no schedule.</returns>
+    /// <summary>
+    /// Formats a batch job's cron expression and time zone for display, even if the time zone is unknown on this machine.
+    /// </summary>
+    /// <param name="spec">The service spec, or null.</param>
+    /// <returns>A string such as "30 3 * * * (Europe/Vienna)", or an empty string if the service is not a scheduled batch job.</returns>
     public static string Describe(ServiceSpec? spec) =>
         Has(spec) ? CronRule.Format(spec!.Annotations.Labels[ExpressionLabel], GetTimeZoneName(spec.Annotations)) : "";
 
-    /// <summary>Gets whether the schedule of a batch job is paused.</summary>
-    /// <param name="annotations">The annotations of the batch job, or null.</param>
-    /// <returns>True if planned times start no runs.</returns>
+    /// <summary>Determines whether a batch job's schedule is paused.</summary>
+    /// <param name="annotations">The batch job's annotations, or null.</param>
+    /// <returns>True if scheduled runs are suspended.</returns>
     public static bool IsPaused(Annotations? annotations) => LabelValues.Find(annotations, PausedLabel) == "true";
 
     /// <summary>
-    /// Pauses or continues the schedule of a batch job. A run that has started goes on. The planned times of the pause never run.
-    /// Deployments of stacks and programs keep the pause.
+    /// Pauses or resumes a batch job's schedule. A run in progress continues, and occurrences during the pause are skipped. The pause
+    /// survives stack and application deployments.
     /// </summary>
-    /// <param name="annotations">The annotations of the batch job. They change.</param>
-    /// <param name="isPaused">True to pause, false to continue.</param>
+    /// <param name="annotations">The batch job annotations to modify.</param>
+    /// <param name="isPaused">True to pause, false to resume.</param>
     public static void SetPaused(Annotations annotations, bool isPaused)
     {
         ArgumentNullException.ThrowIfNull(annotations);
@@ -88,8 +88,8 @@ public static class BatchJobSchedule
         }
     }
 
-    /// <summary>Gets the spec that a deployment writes: it keeps a pause, unless it sets the label itself.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Carries an existing pause over to the spec being deployed, unless that spec sets the paused label explicitly.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ServiceSpec KeepPause(ServiceSpec requested, ServiceSpec? stored)
     {
@@ -103,10 +103,10 @@ public static class BatchJobSchedule
         return requested.WithAnnotations(annotations);
     }
 
-    /// <summary>Validates the schedule of a service.</summary>
-    /// <param name="spec">The spec of the service.</param>
-    /// <param name="isClient">True if a manager validates the spec again.</param>
-    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message contains the valid values.</exception>
+    /// <summary>Validates a service's schedule.</summary>
+    /// <param name="spec">The service spec.</param>
+    /// <param name="isClient">True for client-side validation, which a manager will repeat.</param>
+    /// <exception cref="SwarmException">A label is invalid (InvalidArgument). The message lists the valid values.</exception>
     internal static void Validate(ServiceSpec spec, bool isClient = false)
     {
         if (Array.Find(Labels, l => LabelValues.Find(spec.Annotations, l) is not null) is not { } first)
@@ -129,13 +129,13 @@ public static class BatchJobSchedule
         }
     }
 
-    /// <summary>Writes a schedule to the labels of a batch job. The previous schedule is replaced.</summary>
-    /// <param name="annotations">The annotations of the batch job. They change.</param>
+    /// <summary>Writes a schedule to a batch job's labels, replacing any existing schedule.</summary>
+    /// <param name="annotations">The batch job annotations to modify.</param>
     /// <param name="expression">The cron expression.</param>
-    /// <param name="timeZone">The time zone. Null means UTC.</param>
-    /// <param name="overlap">The rule for a previous run that has not ended.</param>
-    /// <param name="deadline">How much too late a run can start. Null means <see cref="CronRule.DefaultDeadline"/>.</param>
-    /// <exception cref="SwarmException">InvalidArgument: a value is invalid. The message contains the valid values.</exception>
+    /// <param name="timeZone">The time zone, or null for UTC.</param>
+    /// <param name="overlap">What to do if the previous run is still in progress.</param>
+    /// <param name="deadline">How late a run may start, or null for <see cref="CronRule.DefaultDeadline"/>.</param>
+    /// <exception cref="SwarmException">A value is invalid (InvalidArgument). The message lists the valid values.</exception>
     internal static void Write(
         Annotations annotations,
         string expression,
@@ -169,8 +169,8 @@ public static class BatchJobSchedule
         }
     }
 
-    /// <summary>Removes the schedule from the labels of a batch job.</summary>
-    /// <param name="annotations">The annotations of the batch job. They change.</param>
+    /// <summary>Removes a batch job's schedule labels.</summary>
+    /// <param name="annotations">The batch job annotations to modify.</param>
     public static void Remove(Annotations annotations)
     {
         ArgumentNullException.ThrowIfNull(annotations);
@@ -180,16 +180,16 @@ public static class BatchJobSchedule
         }
     }
 
-    /// <summary>Creates the word for a rule, as in the label <see cref="OverlapLabel"/>.</summary>
-    /// <param name="overlap">The rule.</param>
+    /// <summary>Formats an overlap policy as an <see cref="OverlapLabel"/> value.</summary>
+    /// <param name="overlap">The overlap policy.</param>
     /// <returns>The lowercase name, such as <c>skip</c>.</returns>
     public static string Format(CronOverlap overlap) => overlap.ToString().ToLowerInvariant();
 
     /// <summary>Reads a schedule from labels.</summary>
-    /// <param name="annotations">The annotations of the batch job.</param>
-    /// <param name="error">Why the labels are not valid.</param>
+    /// <param name="annotations">The batch job's annotations.</param>
+    /// <param name="error">The error message, if the labels are invalid.</param>
     /// <param name="zone">The time zone to use instead of the one in the labels.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool TryRead(
         Annotations annotations,

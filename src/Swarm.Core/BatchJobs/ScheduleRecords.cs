@@ -10,18 +10,16 @@ using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Core;
 
-/// <summary>
-/// Reads what became of the planned times of batch jobs. The managers store one resource for each batch job with a schedule. Thread-safe.
-/// </summary>
+/// <summary>Reads the run history of scheduled batch jobs. Managers store one resource per scheduled job. Thread-safe.</summary>
 public static class ScheduleRecords
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Kind = "swarm.ext.v1.schedule";
 
-    /// <summary>Describes an entry of the history in words.</summary>
-    /// <returns>A text without the last full stop. Example: "2027-01-10 03:30 UTC: ran (run 4)".</returns>
+    /// <summary>Formats a history entry for display.</summary>
+    /// <returns>A message without a trailing period, such as "2027-01-10 03:30 UTC: ran (run 4)".</returns>
     public static string Describe(PlannedRun entry)
     {
         ArgumentNullException.ThrowIfNull(entry);
@@ -41,19 +39,19 @@ public static class ScheduleRecords
         return entry.Reason.Length == 0 ? $"{times}: {outcome}" : $"{times}: {outcome}, because {entry.Reason}";
     }
 
-    /// <summary>Gets the name of the resource of a batch job.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the name of a batch job's schedule resource.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetName(string serviceId) => $"{Kind}.{serviceId}";
 
-    /// <summary>Gets the id of the batch job to which a resource belongs. Null if the resource has another kind.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the ID of the batch job that owns a resource, or null if the resource is of a different kind.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string? GetServiceId(Resource resource) =>
         resource.Kind == Kind && resource.Annotations?.Name.Split('.') is [.., var id] ? id : null;
 
-    /// <summary>Gets the content of a resource. It is empty if the resource is null or not valid.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Reads the status from a resource, or returns an empty status if the resource is null or invalid.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ScheduleStatus Read(Resource? resource)
     {
@@ -67,8 +65,8 @@ public static class ScheduleRecords
         }
     }
 
-    /// <summary>Formats a planned time.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Formats a scheduled time.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string Format(Timestamp? time) =>
         time.ToTime() is { } known

@@ -4,10 +4,13 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The last batches of a sender or a relay. Each reader has only an index, so a slow one costs nothing. Pure, and not thread-safe.</summary>
+/// <summary>
+/// Buffers a sender's or relay's recent batches. Readers hold only an index, so a slow reader uses no extra memory. Performs no I/O and is
+/// not thread-safe.
+/// </summary>
 /// <param name="maxBytes">The size above which the oldest batches are dropped.</param>
 /// <param name="onDropped">Receives each dropped batch with its index.</param>
-/// <remarks>All times are those of one monotonic clock.</remarks>
+/// <remarks>All timestamps must come from the same monotonic clock.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropped = null)
 {
@@ -16,16 +19,16 @@ public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropp
     private readonly Dictionary<long, Entry> _entries = [];
     private long _bytes;
 
-    /// <summary>Gets the index of the oldest batch that the log has.</summary>
+    /// <summary>Gets the index of the oldest retained batch.</summary>
     public long First { get; private set; }
 
-    /// <summary>Gets the index that the next batch gets.</summary>
+    /// <summary>Gets the index that will be assigned to the next batch.</summary>
     public long Next => First + _entries.Count;
 
-    /// <summary>Gets when the newest of the dropped batches was added. Null if none was dropped.</summary>
+    /// <summary>Gets the time at which the most recently dropped batch was added, or null if none has been dropped.</summary>
     public TimeSpan? LastDropped { get; private set; }
 
-    /// <summary>Adds a batch, which nobody may change afterwards.</summary>
+    /// <summary>Appends a batch, which must not be modified afterward.</summary>
     public void Add(BroadcastBatch batch, TimeSpan now)
     {
         ArgumentNullException.ThrowIfNull(batch);
@@ -40,7 +43,7 @@ public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropp
         Trim(now);
     }
 
-    /// <summary>Drops the batches that are too old, or too many.</summary>
+    /// <summary>Drops the oldest batches until the log is within its size and retention limits.</summary>
     public void Trim(TimeSpan now)
     {
         while (_entries.TryGetValue(First, out Entry oldest) && (_bytes > maxBytes || now - oldest.Added > BroadcastLimits.Retention))
@@ -52,7 +55,7 @@ public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropp
         }
     }
 
-    /// <summary>Finds the index of the first batch that was added at or after a time.</summary>
+    /// <summary>Finds the index of the first batch added at or after the given time.</summary>
     public long FindSince(TimeSpan time)
     {
         long index = Next;
@@ -64,11 +67,11 @@ public sealed class BatchLog(int maxBytes, Action<long, BroadcastBatch>? onDropp
         return index;
     }
 
-    /// <summary>Reads the batches for one request or response, with their present ages.</summary>
-    /// <param name="index">The first one. The read begins later if it was dropped.</param>
-    /// <param name="batches">Receives them.</param>
-    /// <param name="exceptSender">The process whose batches are left out.</param>
-    /// <returns>The index after them.</returns>
+    /// <summary>Reads enough batches for one request or response, with their ages brought up to date.</summary>
+    /// <param name="index">The index to start at. If that batch was dropped, reading starts at the oldest one retained.</param>
+    /// <param name="batches">The collection to add the batches to.</param>
+    /// <param name="exceptSender">A sender whose batches are skipped.</param>
+    /// <returns>The index for the next read.</returns>
     public long Read(long index, TimeSpan now, ICollection<BroadcastBatch> batches, string? exceptSender = null)
     {
         ArgumentNullException.ThrowIfNull(batches);

@@ -3,34 +3,34 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The sizes and the times on which the hosts and the relays of the broadcast agree.</summary>
+/// <summary>Size limits and timings shared by broadcast hosts and relays.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class BroadcastLimits
 {
-    /// <summary>The bytes of one message.</summary>
+    /// <summary>The maximum message size, in bytes.</summary>
     public const int MaxMessageBytes = 1024 * 1024;
 
-    /// <summary>The bytes that a sender keeps, and that wait for one subscriber. A relay keeps twice as many.</summary>
+    /// <summary>The buffer size, in bytes, for each sender and each subscriber. A relay's buffer is twice as large.</summary>
     public const int BufferBytes = 8 * 1024 * 1024;
 
-    /// <summary>The bytes that a message or a batch counts in a buffer, besides its data.</summary>
+    /// <summary>The overhead, in bytes, that each message or batch counts against a buffer in addition to its data.</summary>
     public const int OverheadBytes = 100;
 
     /// <summary>The maximum number of relays that a host may report reading.</summary>
     public const int MaxRelays = 64;
 
-    /// <summary>The maximum length of a sender id, a relay id or a host name.</summary>
+    /// <summary>The maximum length of a sender ID, relay ID or host name.</summary>
     public const int MaxNameLength = 64;
 
-    /// <summary>The epoch of a process that has sent all its messages, and ends.</summary>
+    /// <summary>The epoch that signals that a process has sent all its messages and is exiting.</summary>
     public const long LastEpoch = long.MaxValue;
 
-    /// <summary>Gets the time for which senders and relays keep a message.</summary>
+    /// <summary>Gets how long senders and relays retain a message.</summary>
     public static TimeSpan Retention { get; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Gets the interval at which both ends check their times. A host sends its status at every second check.</summary>
+    /// <summary>Gets how often hosts and relays check their timeouts. A host sends its status on every other tick.</summary>
     public static TimeSpan Tick { get; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Gets the silence after which each end closes a call.</summary>
+    /// <summary>Gets how long either side waits without receiving anything before it closes the stream.</summary>
     public static TimeSpan MaxSilence { get; } = TimeSpan.FromSeconds(2.5);
 }

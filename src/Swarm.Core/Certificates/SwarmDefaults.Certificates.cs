@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-// How long the certificates of nodes are valid.
+// Node certificate lifetimes.
 public static partial class SwarmDefaults
 {
     /// <summary>The validity period of a node certificate.</summary>

@@ -3,25 +3,27 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
-/// <summary>Defines the cluster setting that allows programs on workers to use the control API.</summary>
-/// <remarks>The setting is a label of the cluster, because all managers keep these labels. Without it, only managers and their peers can use the API.</remarks>
+/// <summary>Defines the cluster setting that lets applications on worker nodes use the control API.</summary>
+/// <remarks>
+/// The setting is stored as a cluster label, which all managers preserve. If it is not set, only managers and their peers can use the API.
+/// </remarks>
 public static class WorkerClients
 {
-    /// <summary>The label of the cluster.</summary>
+    /// <summary>The cluster label that holds the setting.</summary>
     public const string Label = "swarm.ext.v1.worker-clients";
 
-    /// <summary>The value that allows programs on workers nothing, also on those with peers.</summary>
+    /// <summary>Denies access to applications on all workers, including peers.</summary>
     public const string None = "none";
 
-    /// <summary>The value that allows programs on workers to read.</summary>
+    /// <summary>Grants read-only access to applications on workers.</summary>
     public const string ReadOnly = "read-only";
 
-    /// <summary>The value that allows programs on workers to read and to change the cluster.</summary>
+    /// <summary>Grants read and write access to applications on workers.</summary>
     public const string Full = "full";
 
-    /// <summary>Gets the setting of a cluster.</summary>
+    /// <summary>Gets a cluster's worker access setting.</summary>
     /// <param name="cluster">The cluster, or null.</param>
-    /// <returns><see cref="None"/>, <see cref="ReadOnly"/> or <see cref="Full"/>. Empty if the cluster has no such setting.</returns>
+    /// <returns><see cref="None"/>, <see cref="ReadOnly"/> or <see cref="Full"/>, or an empty string if not set.</returns>
     public static string GetWorkerClients(this Cluster? cluster) =>
         cluster?.Spec?.Annotations is { } annotations
         && annotations.Labels.TryGetValue(Label, out string? value)

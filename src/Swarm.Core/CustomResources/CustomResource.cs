@@ -31,11 +31,11 @@ public sealed class CustomResource<TSpec, TStatus>
     public string Id { get; init; } = "";
 
     /// <summary>Gets the desired state.</summary>
-    /// <exception cref="SwarmException">FailedPrecondition: the stored JSON does not match the type.</exception>
+    /// <exception cref="SwarmException">The stored JSON does not match the type (FailedPrecondition).</exception>
     public TSpec Spec => (TSpec)_spec.Value;
 
     /// <summary>Gets the result of the last successful reconcile, or null if there has been none.</summary>
-    /// <exception cref="SwarmException">FailedPrecondition: the stored JSON does not match the type.</exception>
+    /// <exception cref="SwarmException">The stored JSON does not match the type (FailedPrecondition).</exception>
     public TStatus? Status => (TStatus?)_status.Value;
 
     /// <summary>Gets a number that starts at 1, and increases when the spec changes or deletion is requested.</summary>

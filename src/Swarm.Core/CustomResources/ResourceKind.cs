@@ -80,12 +80,12 @@ public sealed class ResourceKind<TSpec, TStatus>
     }
 
     /// <summary>Serializes a spec.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string SerializeSpec(TSpec spec) => Serialize(spec, _spec);
 
     /// <summary>Serializes a status.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string SerializeStatus(TStatus status) => Serialize(status, _status);
 

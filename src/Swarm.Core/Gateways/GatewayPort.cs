@@ -6,20 +6,20 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Defines the port through which gateways reach a container that does not publish its port. It is a port in host mode that only the tasks
-/// have. So the spec of the service stays as the user wrote it. Thread-safe.
+/// Defines the port that gateways use to reach a container whose port is not published. This host-mode port is added only to tasks, leaving
+/// the user's service spec unchanged. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class GatewayPort
 {
-    /// <summary>Gets the port in the container that the tasks of a spec need. 0 if they need none.</summary>
+    /// <summary>Gets the container port that a service's tasks must expose to gateways, or 0 if none is needed.</summary>
     public static uint Of(ServiceSpec? spec) => Find(spec?.Annotations, spec?.Task, spec?.Endpoint);
 
-    /// <summary>Gets the port in the container that the spec of a task needs. 0 if it needs none.</summary>
+    /// <summary>Gets the container port that a task must expose to gateways, or 0 if none is needed.</summary>
     public static uint Of(ClusterTask task) => Find(task.ServiceAnnotations, task.Spec, task.Endpoint?.Spec);
 
-    /// <summary>Adds the port to the ports of a new task, if it needs one. Its node selects the published number.</summary>
-    /// <returns>The endpoint, or a copy with the port.</returns>
+    /// <summary>Adds the gateway port to a new task's endpoint, if needed. The node picks the host port number.</summary>
+    /// <returns>A copy with the port added, or the original endpoint if no port is needed.</returns>
     public static Endpoint? AddTo(Endpoint? endpoint, ClusterTask task) =>
         Of(task) is > 0 and var port
             ? (endpoint ?? new Endpoint()).WithPorts([
@@ -33,7 +33,7 @@ public static class GatewayPort
             ])
             : endpoint;
 
-    /// <summary>Checks whether a sticky service publishes its port through the routing mesh, and cannot have a port for the gateways.</summary>
+    /// <summary>Checks whether a sticky service is published through the routing mesh and cannot have a dedicated gateway port.</summary>
     internal static bool IsStickyBehindMesh(ServiceSpec spec) =>
         spec.Task?.Container is null && FindStickyMeshPort(spec.Annotations, spec.Endpoint) is not null;
 
@@ -50,7 +50,7 @@ public static class GatewayPort
 
         if (FindStickyMeshPort(service, endpoint) is { } balanced)
         {
-            // The routing mesh would select another task for each connection.
+            // Bypass the routing mesh, which would break affinity by picking a different task for each connection.
             return balanced.TargetPort;
         }
 

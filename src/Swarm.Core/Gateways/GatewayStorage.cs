@@ -4,8 +4,8 @@ using Google.Protobuf;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>What a node provides, so that its gateway can save its state. Thread-safe.</summary>
-/// <param name="Path">The file. The node deletes it when it leaves its cluster.</param>
-/// <param name="GetNodeKey">Gets the private key of the node. Null while the node is locked or in no cluster.</param>
+/// <summary>The storage that a node provides for its gateway's state. Thread-safe.</summary>
+/// <param name="Path">The state file path. The node deletes the file when it leaves the cluster.</param>
+/// <param name="GetNodeKey">Returns the node's private key, or null while the node is locked or not in a cluster.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record GatewayStorage(string Path, Func<ByteString?> GetNodeKey);

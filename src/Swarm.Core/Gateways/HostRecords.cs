@@ -11,13 +11,13 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class HostRecords
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.host";
 
-    /// <summary>Gets the name of the resource of a host name.</summary>
+    /// <summary>Gets the resource name for a host name.</summary>
     public static string GetName(string host) => $"{Kind}.{host}";
 
-    /// <summary>Gets the content of a resource. Null for resources of other kinds.</summary>
+    /// <summary>Reads the host status from a resource, or returns null if the resource is invalid or of a different kind.</summary>
     public static HostStatus? Read(Resource? resource)
     {
         try

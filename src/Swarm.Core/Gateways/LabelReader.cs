@@ -17,10 +17,10 @@ public static class LabelReader
 
     private static readonly string[] _protocols = ["http", "https", "h2c"];
 
-    /// <summary>Reads the labels of a service.</summary>
-    /// <param name="published">How to publish the service. Null if it has no labels for gateways, or if a label is not valid.</param>
-    /// <param name="problem">The label that is not valid, and what to do. Null if there is none.</param>
-    /// <returns>True if the service must be published.</returns>
+    /// <summary>Parses a service's gateway labels.</summary>
+    /// <param name="published">The publishing settings, or null if the gateway labels are missing or invalid.</param>
+    /// <param name="problem">A message that names the invalid label and how to fix it, or null if there is none.</param>
+    /// <returns>True if the service should be published.</returns>
     public static bool TryRead(Service service, [NotNullWhen(true)] out PublishedService? published, out string? problem)
     {
         published = null;
@@ -55,12 +55,12 @@ public static class LabelReader
         return published is not null;
     }
 
-    /// <summary>Gets the labels for gateways, valid or not.</summary>
+    /// <summary>Gets the gateway labels without validating them.</summary>
     public static IEnumerable<KeyValuePair<string, string>> GetLabels(Annotations? annotations) =>
         annotations?.Labels.Where(static l => l.Key.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal)) ?? [];
 
-    /// <summary>Reads the services that have valid labels for gateways.</summary>
-    /// <returns>The services, the oldest first.</returns>
+    /// <summary>Reads the services that have valid gateway labels.</summary>
+    /// <returns>The services, oldest first.</returns>
     public static IEnumerable<PublishedService> ReadAll(IEnumerable<Service> services) =>
         services
             .Where(static s => GetLabels(s.Spec?.Annotations).Any())
@@ -161,7 +161,7 @@ public static class LabelReader
     private static string RemoveEmptySegments(string path) =>
         string.Concat(path.Split('/', StringSplitOptions.RemoveEmptyEntries).Select(static segment => "/" + segment));
 
-    // Each name has one spelling: Punycode, as in DNS and in certificates, without a dot at the end.
+    // Canonicalizes a name to Punycode without a trailing dot, as used in DNS and certificates.
     private static string ToAscii(string name)
     {
         string host = name.TrimEnd('.');
@@ -175,7 +175,7 @@ public static class LabelReader
         }
     }
 
-    // With invariant globalization, .NET does not normalise names. So only these letters are accepted: in lower case, IDNA does not change them.
+    // With invariant globalization, .NET does not normalize host names, so accept only letters whose lowercase form IDNA leaves unchanged.
     private static bool IsNormalised(char c) =>
         char.IsAscii(c)
         || (

@@ -9,16 +9,16 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>How a gateway publishes a service. Two equal values lead to the same routes. Immutable.</summary>
-/// <param name="Id">The id of the service.</param>
-/// <param name="Name">The name of the service.</param>
-/// <param name="Hosts">The host names in lower case and Punycode, separated by commas. Empty for all host names.</param>
-/// <param name="Path">The first segments of the path. Empty for all paths.</param>
-/// <param name="Port">The name or number of the port. Null for the default.</param>
-/// <param name="Protocol">The protocol of the tasks. Null for the default.</param>
-/// <param name="StripsPath">Whether tasks receive the path without <see cref="Path"/>.</param>
-/// <param name="IsSticky">Whether a cookie selects the task.</param>
-/// <param name="Certificate">The value of <see cref="GatewayLabels.Certificate"/>. Null for the default.</param>
+/// <summary>Describes how a gateway publishes a service. Immutable; equal instances produce the same routes.</summary>
+/// <param name="Id">The service ID.</param>
+/// <param name="Name">The service name.</param>
+/// <param name="Hosts">A comma-separated list of lowercase, Punycode-encoded host names, or empty to match any host.</param>
+/// <param name="Path">The path prefix, or empty to match any path.</param>
+/// <param name="Port">The port name or number, or null for the default.</param>
+/// <param name="Protocol">The protocol used to reach the tasks, or null for the default.</param>
+/// <param name="StripsPath">Whether the <see cref="Path"/> prefix is removed before forwarding.</param>
+/// <param name="IsSticky">Whether cookie-based session affinity is enabled.</param>
+/// <param name="Certificate">The value of <see cref="GatewayLabels.Certificate"/>, or null for the default.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PublishedService(
     string Id,
@@ -32,15 +32,15 @@ public sealed record PublishedService(
     string? Certificate = null
 )
 {
-    /// <summary>Gets the names in <see cref="Hosts"/> that only redirect to the first name, separated by commas.</summary>
+    /// <summary>Gets the comma-separated subset of <see cref="Hosts"/> that redirects to the first host name.</summary>
     public string RedirectedHosts { get; init; } = "";
 
-    /// <summary>Gets the value of <see cref="GatewayLabels.Timeout"/>. Null for no timeout.</summary>
+    /// <summary>Gets the value of <see cref="GatewayLabels.Timeout"/>, or null for no timeout.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>Gets the value of <see cref="GatewayLabels.MaxBody"/> in bytes. Null for no limit.</summary>
+    /// <summary>Gets the value of <see cref="GatewayLabels.MaxBody"/> in bytes, or null for no limit.</summary>
     public long? MaxBody { get; init; }
 
-    /// <summary>Gets each host name once. Empty for all host names.</summary>
+    /// <summary>Gets the distinct host names. An empty sequence matches any host.</summary>
     public IEnumerable<string> GetHosts() => Hosts.Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal);
 }

@@ -4,23 +4,23 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Writes numbers in base 36, with the digits 0–9 and a–z.</summary>
+/// <summary>Formats numbers in base 36, using the digits 0–9 and a–z.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Base36
 {
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 
-    // The highest power of 36 that is less than 2³², and its number of digits.
+    // 36⁶ is the largest power of 36 that fits in a uint.
     private const uint Chunk = 36u * 36 * 36 * 36 * 36 * 36;
     private const int ChunkDigits = 6;
 
-    /// <summary>Converts bytes to a number in base 36.</summary>
-    /// <param name="bytes">The number: unsigned, big-endian.</param>
-    /// <param name="width">The minimum number of digits. Shorter numbers get leading zeros.</param>
+    /// <summary>Formats an integer as a base-36 string.</summary>
+    /// <param name="bytes">An unsigned big-endian integer.</param>
+    /// <param name="width">The minimum number of digits. Shorter numbers are padded with leading zeros.</param>
     /// <returns>The digits.</returns>
     public static string Format(ReadOnlySpan<byte> bytes, int width)
     {
-        // Each byte has less than two digits.
+        // Two digits per byte are always enough.
         char[] digits = new char[Math.Max(width, 2 * bytes.Length)];
         Write(bytes, digits);
         int start = 0;
@@ -33,8 +33,8 @@ public static class Base36
     }
 
     /// <summary>Writes a number with leading zeros.</summary>
-    /// <param name="bytes">The number: unsigned, big-endian.</param>
-    /// <param name="destination">Gets the digits. If it is too short for the number, it gets the last digits.</param>
+    /// <param name="bytes">An unsigned big-endian integer.</param>
+    /// <param name="destination">The output buffer. If it is too short, the most significant digits are dropped.</param>
     internal static void Write(ReadOnlySpan<byte> bytes, Span<char> destination)
     {
         int words = (bytes.Length + 3) / 4;
@@ -44,7 +44,7 @@ public static class Base36
             number[i] = end >= 4 ? BinaryPrimitives.ReadUInt32BigEndian(bytes[(end - 4)..]) : ReadFirst(bytes[..end]);
         }
 
-        // Long division: each round removes the last digits of the number.
+        // Long division: each pass yields the six least significant remaining digits.
         int at = destination.Length;
         while (at > 0)
         {

@@ -3,10 +3,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Creates ids of objects, nodes and sessions. Do not use the ids as secrets.</summary>
+/// <summary>Generates IDs for objects, nodes and sessions. The IDs are not suitable as secrets.</summary>
 public interface IIdGenerator
 {
-    /// <summary>Creates a unique id.</summary>
-    /// <returns>25 characters in base 36. See <see cref="SwarmId"/>.</returns>
+    /// <summary>Generates a unique ID.</summary>
+    /// <returns>A 25-character base-36 string. See <see cref="SwarmId"/>.</returns>
     string NewId();
 }

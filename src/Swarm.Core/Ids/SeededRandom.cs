@@ -4,7 +4,7 @@ using System.Numerics;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Generates random numbers from a seed. The same seed has the same numbers on all machines.</summary>
+/// <summary>A pseudorandom number generator. A given seed produces the same sequence on every machine.</summary>
 /// <remarks>
 /// The algorithm is xoshiro256** (Blackman and Vigna, "Scrambled linear pseudorandom number generators", 2018), seeded by splitmix64. Do
 /// not use it for keys, tokens or nonces. Not thread-safe.
@@ -17,8 +17,8 @@ public sealed class SeededRandom
         _s2,
         _s3;
 
-    /// <summary>Creates a stream.</summary>
-    /// <param name="seed">Any number. Equal seeds create equal streams.</param>
+    /// <summary>Creates a generator from a seed.</summary>
+    /// <param name="seed">The seed. Equal seeds produce identical sequences.</param>
     public SeededRandom(ulong seed)
     {
         _s0 = SplitMix64(ref seed);
@@ -27,14 +27,14 @@ public sealed class SeededRandom
         _s3 = SplitMix64(ref seed);
     }
 
-    /// <summary>Creates a stream from two numbers, for example from a leadership term and a command number.</summary>
-    /// <param name="seed">The first number.</param>
-    /// <param name="stream">The second number. Different pairs create independent streams.</param>
+    /// <summary>Creates a generator from a two-part seed, such as a leadership term and a command number.</summary>
+    /// <param name="seed">The first part of the seed.</param>
+    /// <param name="stream">The second part. Different pairs produce independent sequences.</param>
     public SeededRandom(ulong seed, ulong stream)
         : this(Mix(seed, stream)) { }
 
     /// <summary>Gets the next 64 random bits.</summary>
-    /// <returns>Any number.</returns>
+    /// <returns>A random 64-bit value.</returns>
     public ulong NextUInt64()
     {
         ulong result = BitOperations.RotateLeft(_s1 * 5, 7) * 9;
@@ -48,10 +48,10 @@ public sealed class SeededRandom
         return result;
     }
 
-    /// <summary>Gets a random number below a limit. All numbers have the same probability (Lemire's method).</summary>
-    /// <param name="bound">The limit, at least 1.</param>
-    /// <returns>0 … <paramref name="bound"/> − 1.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The limit is below 1.</exception>
+    /// <summary>Returns a uniformly distributed random integer, using Lemire's method.</summary>
+    /// <param name="bound">The exclusive upper bound. Must be at least 1.</param>
+    /// <returns>A value from 0 to <paramref name="bound"/> − 1.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The bound is less than 1.</exception>
     public int Next(int bound)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(bound, 1);
@@ -67,19 +67,19 @@ public sealed class SeededRandom
         }
     }
 
-    /// <summary>Gets a random number from 0 to 1, without 1, in steps of 2⁻⁵³.</summary>
-    /// <returns>0 ≤ x &lt; 1.</returns>
+    /// <summary>Returns a random floating-point number with a resolution of 2⁻⁵³.</summary>
+    /// <returns>A value in the range [0, 1).</returns>
     public double NextDouble() => (NextUInt64() >> 11) * (1.0 / (1UL << 53));
 
-    /// <summary>Gets a random duration between two limits.</summary>
-    /// <param name="min">The lower limit, included.</param>
-    /// <param name="max">The upper limit, not included unless both limits are equal.</param>
-    /// <returns>The duration, in steps of 100 ns.</returns>
+    /// <summary>Returns a random duration within the specified range.</summary>
+    /// <param name="min">The inclusive lower bound.</param>
+    /// <param name="max">The upper bound, exclusive unless the bounds are equal.</param>
+    /// <returns>A duration with 100 ns resolution.</returns>
     public TimeSpan NextTimeSpan(TimeSpan min, TimeSpan max) =>
         TimeSpan.FromTicks(min.Ticks + (long)((max.Ticks - min.Ticks) * NextDouble()));
 
     /// <summary>Fills a buffer with random bytes.</summary>
-    /// <param name="destination">The buffer, of any length.</param>
+    /// <param name="destination">The buffer to fill.</param>
     public void NextBytes(Span<byte> destination)
     {
         while (!destination.IsEmpty)
@@ -93,8 +93,8 @@ public sealed class SeededRandom
         }
     }
 
-    /// <summary>Creates a new stream from the next number of this stream.</summary>
-    /// <returns>The new stream.</returns>
+    /// <summary>Creates a new generator seeded with this generator's next value.</summary>
+    /// <returns>The new generator.</returns>
     public SeededRandom Fork() => new(NextUInt64());
 
     private static ulong Mix(ulong seed, ulong stream)

@@ -4,44 +4,42 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Creates and checks the text of ids.</summary>
+/// <summary>Formats IDs as strings.</summary>
 /// <remarks>
-/// An id is made from 17 random bytes. The top bit is set, and the bytes are written as a number with 27 digits in base 36. The id has the
-/// digits 2 to 26. The first digit is left out, because the top bit makes it nearly always the same.
+/// An ID is built from 17 random bytes by setting the top bit, formatting them as a 27-digit base-36 number and taking digits 2 to 26. The
+/// first digit is dropped because the top bit makes it nearly constant.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SwarmId
 {
-    /// <summary>The number of characters in an id.</summary>
+    /// <summary>The number of characters in an ID.</summary>
     public const int Length = 25;
 
-    /// <summary>The number of random bytes for an id.</summary>
+    /// <summary>The number of random bytes needed for an ID.</summary>
     public const int RandomBytes = 17;
 
-    /// <summary>The number of characters at the end of an id that can contain an ascending number.</summary>
+    /// <summary>The number of trailing characters in an ID that can hold a sequence number.</summary>
     internal const int OrderLength = 8;
 
-    /// <summary>Creates an id from random bytes.</summary>
+    /// <summary>Creates an ID from random bytes.</summary>
     /// <param name="random">Exactly <see cref="RandomBytes"/> bytes, big-endian.</param>
-    /// <returns>25 digits and lower-case letters.</returns>
-    /// <exception cref="ArgumentException">The length is wrong.</exception>
+    /// <returns>A string of 25 digits and lowercase letters.</returns>
+    /// <exception cref="ArgumentException"><c>random</c> has the wrong length.</exception>
     public static string Format(ReadOnlySpan<byte> random)
     {
         Span<char> digits = stackalloc char[Length + 2];
         return new string(Write(random, digits));
     }
 
-    /// <summary>
-    /// Creates an id that ends with a number. The ids of consecutive numbers have similar ends, but different first characters.
-    /// </summary>
+    /// <summary>Creates an ID that has a random prefix and ends in a sequence number.</summary>
     /// <remarks>
-    /// The store orders objects by the ends of their ids. With ascending numbers, new objects are side by side. People type the first
-    /// characters, so these stay random.
+    /// The store orders objects by ID suffix, so ascending sequence numbers keep new objects adjacent. The prefix stays random because
+    /// users type it to abbreviate an ID.
     /// </remarks>
     /// <param name="random">Exactly <see cref="RandomBytes"/> bytes, big-endian.</param>
-    /// <param name="order">The number. The id contains its last <see cref="OrderLength"/> digits in base 36.</param>
-    /// <returns>25 digits and lower-case letters.</returns>
-    /// <exception cref="ArgumentException">The length is wrong.</exception>
+    /// <param name="order">The sequence number. Only its last <see cref="OrderLength"/> base-36 digits are used.</param>
+    /// <returns>A string of 25 digits and lowercase letters.</returns>
+    /// <exception cref="ArgumentException"><c>random</c> has the wrong length.</exception>
     public static string Format(ReadOnlySpan<byte> random, ulong order)
     {
         Span<char> digits = stackalloc char[Length + 2];
@@ -52,7 +50,7 @@ public static class SwarmId
         return new string(id);
     }
 
-    // Writes all 27 digits, and returns the 25 digits of the id.
+    // Writes all 27 digits and returns the 25 that form the ID.
     private static Span<char> Write(ReadOnlySpan<byte> random, Span<char> digits)
     {
         if (random.Length != RandomBytes)

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Creates ids with the random number generator of the operating system. Thread-safe.</summary>
+/// <summary>Generates IDs using the operating system's random number generator. Thread-safe.</summary>
 public sealed class SystemIdGenerator : IIdGenerator
 {
     /// <summary>Gets the shared instance.</summary>

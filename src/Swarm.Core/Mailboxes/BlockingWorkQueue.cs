@@ -5,12 +5,12 @@ using System.ComponentModel;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Runs work that can block, without the thread pool. While work waits, the queue adds a thread each millisecond, and more if all block. Threads end
-/// when they have been idle for some seconds. With one thread, the work runs in order. Thread-safe.
+/// Runs potentially blocking work outside the thread pool. While there is a backlog, the queue adds one thread per millisecond, or more if
+/// all threads are blocked. Idle threads exit after a few seconds. A single-threaded queue runs work in order. Thread-safe.
 /// </summary>
-/// <param name="name">The name of the threads.</param>
+/// <param name="name">The name given to the worker threads.</param>
 /// <param name="maxThreads">The maximum number of threads.</param>
-/// <param name="capacity">The maximum number of waiting items.</param>
+/// <param name="capacity">The maximum number of queued items.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
 {
@@ -25,8 +25,8 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
 
     internal ThreadStarter Threads { get; init; } = ThreadStarter.System;
 
-    /// <summary>Adds work. If it throws, the exception is written to standard error.</summary>
-    /// <returns>False if the queue is full. The work does not run then.</returns>
+    /// <summary>Queues a work item. Any exception it throws is written to standard error.</summary>
+    /// <returns>False if the item was dropped because the queue is full.</returns>
     public bool TryPost(Action work)
     {
         lock (_work)
@@ -44,7 +44,7 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
         return true;
     }
 
-    // The start of a thread waits for the scheduler, so it must not have the lock.
+    // Starting a thread waits on the OS scheduler, so do it outside the lock.
     private void Grow(int maxStarting)
     {
         long? taken;
@@ -67,7 +67,7 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
     {
         if (takenBefore is not null)
         {
-            // Short work then ends on the threads that exist.
+            // Give the existing threads a chance to drain short work items.
             Thread.Sleep(GrowthDelay);
         }
 
@@ -78,7 +78,7 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
             areOthersBlocked = _taken - takenBefore < _threads;
         }
 
-        // On a busy machine, each start needs many milliseconds. So the number of threads doubles.
+        // Starting a thread can take many milliseconds on a busy machine, so grow exponentially.
         if (areOthersBlocked)
         {
             Grow(maxThreads);

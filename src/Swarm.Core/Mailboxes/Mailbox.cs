@@ -4,19 +4,19 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Runs the posted work one item at a time, in the order of posting.</summary>
+/// <summary>Runs work items one at a time, in the order they were posted.</summary>
 /// <remarks>
-/// Code in a mailbox needs no locks for the state of the mailbox. After an <c>await</c>, it continues in the same mailbox. Real programs
-/// use <see cref="ThreadPoolMailbox"/>. In a simulation, one loop runs all mailboxes in a deterministic order. All threads can post work.
-/// Use all other members only in the mailbox. Do not block in a mailbox. Do not use <c>Task.WhenAny</c> or <c>Task.WhenAll</c> with
-/// completion sources that run continuations asynchronously. Otherwise the code leaves the mailbox and is no longer deterministic.
+/// State confined to a mailbox needs no locking, and code resumes in the same mailbox after an <c>await</c>. Production code uses
+/// <see cref="ThreadPoolMailbox"/>; in a simulation, a single loop runs all mailboxes deterministically. Any thread can post work, but
+/// other members must be used from within the mailbox. Never block in a mailbox. Do not use <c>Task.WhenAny</c> or <c>Task.WhenAll</c> with
+/// completion sources that run continuations asynchronously, because execution would leave the mailbox and become nondeterministic.
 /// </remarks>
 public abstract class Mailbox : SynchronizationContext
 {
-    /// <summary>Gets the name for logs and traces.</summary>
+    /// <summary>Gets the name used in logs and traces.</summary>
     public abstract string Name { get; }
 
-    /// <summary>Gets the clock for all times and timers in this mailbox.</summary>
+    /// <summary>Gets the clock used for timestamps and timers in this mailbox.</summary>
     public abstract TimeProvider Time { get; }
 
     /// <summary>Gets or sets whether calling an <c>async void</c> method or lambda here throws before it runs. Default: false.</summary>
@@ -42,7 +42,7 @@ public abstract class Mailbox : SynchronizationContext
     /// <summary>Not supported, because a blocking call into a mailbox can cause a deadlock.</summary>
     /// <param name="d">Not used.</param>
     /// <param name="state">Not used.</param>
-    /// <exception cref="InvalidOperationException">Always.</exception>
+    /// <exception cref="InvalidOperationException">Always thrown.</exception>
     public sealed override void Send(SendOrPostCallback d, object? state) =>
         throw new InvalidOperationException($"Mailbox '{Name}' does not support blocking calls. Use Post or InvokeAsync.");
 
@@ -50,14 +50,18 @@ public abstract class Mailbox : SynchronizationContext
     public sealed override SynchronizationContext CreateCopy() => this;
 
     /// <summary>Posts work to this mailbox.</summary>
-    /// <param name="work">The work. If it throws, see <see cref="ThreadPoolMailboxFactory.UnhandledException"/>. A simulation ends.</param>
+    /// <param name="work">
+    /// The work to run. An exception raises <see cref="ThreadPoolMailboxFactory.UnhandledException"/> or, in a simulation, aborts the run.
+    /// </param>
     public void Post(Action work) => Post(static state => ((Action)state!)(), work);
 
-    /// <summary>Posts asynchronous work to this mailbox, and does not wait for it. After each await, the work continues in the mailbox.</summary>
-    /// <param name="work">The work. Its exceptions are handled like those of synchronous work.</param>
+    /// <summary>Posts asynchronous work without waiting for it. The work resumes in this mailbox after each await.</summary>
+    /// <param name="work">The work to run. Exceptions are handled as they are for synchronous work.</param>
     public void Post(Func<Task> work) => Post(() => Observe(work()));
 
-    /// <summary>Observes a task for which nobody waits. If it fails or is cancelled, its exception is thrown in this mailbox. Thread-safe.</summary>
+    /// <summary>
+    /// Observes a fire-and-forget task. If it faults or is canceled, the exception is rethrown in this mailbox. Thread-safe.
+    /// </summary>
     public void Observe(Task task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -79,7 +83,7 @@ public abstract class Mailbox : SynchronizationContext
 
     /// <summary>Runs work in this mailbox and returns its result.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <returns>The result, or the exception that the work threw.</returns>
+    /// <returns>A task that completes with the work's result or exception.</returns>
     public Task<T> InvokeAsync<T>(Func<T> work)
     {
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -97,8 +101,8 @@ public abstract class Mailbox : SynchronizationContext
         return done.Task;
     }
 
-    /// <summary>Runs asynchronous work in this mailbox. After each await, the work continues in the mailbox.</summary>
-    /// <returns>A task that completes with the work, or with the exception that the work threw.</returns>
+    /// <summary>Runs asynchronous work in this mailbox, including the continuation after each await.</summary>
+    /// <returns>A task that completes when the work finishes and propagates any exception.</returns>
     public Task RunAsync(Func<Task> work) =>
         RunAsync(async () =>
         {
@@ -106,11 +110,9 @@ public abstract class Mailbox : SynchronizationContext
             return true;
         });
 
-    /// <summary>
-    /// Runs asynchronous work in this mailbox and returns its result. After each await, the work continues in the mailbox.
-    /// </summary>
+    /// <summary>Runs asynchronous work in this mailbox, including the continuation after each await, and returns its result.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <returns>The result, or the exception that the work threw.</returns>
+    /// <returns>A task that completes with the work's result or exception.</returns>
     public Task<T> RunAsync<T>(Func<Task<T>> work)
     {
         var done = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>An exception that the work in a mailbox has not handled.</summary>
+/// <summary>Provides data about an unhandled exception in a mailbox.</summary>
 /// <param name="mailboxName">The name of the mailbox.</param>
 public sealed class MailboxExceptionEventArgs(string mailboxName, Exception exception) : EventArgs
 {

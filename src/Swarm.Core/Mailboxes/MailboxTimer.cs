@@ -67,7 +67,7 @@ public sealed class MailboxTimer
 
         if (due > _now())
         {
-            // The time was changed after this callback was posted, or the timer has a lower resolution than the clock.
+            // Either the deadline moved after this callback was posted, or the timer is coarser than the clock.
             _timer.Change(GetDelay(due), Timeout.InfiniteTimeSpan);
             return;
         }
@@ -76,8 +76,8 @@ public sealed class MailboxTimer
         _action();
     }
 
-    // Timers ignore fractions of a millisecond. Rounding up prevents a callback that is too early. Timers support at most 49 days, so a long
-    // delay is divided into days.
+    // Timers truncate to whole milliseconds, so round up to avoid firing early. They are also limited to 49 days, so wait at most one day
+    // at a time.
     private TimeSpan GetDelay(DateTimeOffset due)
     {
         double wait = Math.Clamp((due - _now()).TotalMilliseconds, 0, TimeSpan.MillisecondsPerDay);

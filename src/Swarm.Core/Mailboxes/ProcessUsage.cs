@@ -6,23 +6,27 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>What a process has used since its start.</summary>
+/// <summary>The resources a process has consumed since it started.</summary>
 /// <param name="CpuTime">The CPU time of all threads, divided by the number of CPUs.</param>
-/// <param name="GcPauseTime">The time for which the garbage collector has paused all threads.</param>
-/// <param name="ThrottledPeriods">How often Linux has paused the process because of its CPU limit. A period usually lasts 100 ms.</param>
+/// <param name="GcPauseTime">The total time spent in garbage collection pauses.</param>
+/// <param name="ThrottledPeriods">
+/// The number of periods, usually 100 ms each, in which Linux throttled the process for reaching its CPU limit.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTime, long ThrottledPeriods)
 {
     private static readonly Lazy<SafeFileHandle?> CpuStatistics = new(OpenCpuStatistics);
     private static readonly long AvailableMemory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    /// <summary>Gets the share of the busy threads of the pool that use or await a CPU now, from 0 to 1. The others block. Null if it is unknown.</summary>
+    /// <summary>Gets the fraction (0 to 1) of busy thread pool threads that are runnable rather than blocked, or null if unknown.</summary>
     public double? RunnableShare { get; init; }
 
-    /// <summary>Gets the bytes that the garbage collector can use. In a container, this is 75 % of its limit. Null if it is unknown.</summary>
+    /// <summary>
+    /// Gets the number of bytes available to the garbage collector, or null if unknown. In a container, this is 75% of the memory limit.
+    /// </summary>
     public long? MemoryLimit { get; init; }
 
-    /// <summary>Measures this process.</summary>
+    /// <summary>Samples the current process's resource usage.</summary>
     internal static ProcessUsage Read(bool includeThreads) =>
         new(Environment.CpuUsage.TotalTime / Environment.ProcessorCount, GC.GetTotalPauseDuration(), ReadThrottledPeriods())
         {
@@ -36,7 +40,7 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
         ThreadPool.GetAvailableThreads(out int available, out _);
         try
         {
-            // The file begins with the id, the name and the state of the thread.
+            // Each stat file starts with the thread's ID, name and state.
             int runnable = Directory
                 .EnumerateDirectories("/proc/self/task")
                 .Count(static thread => File.ReadAllText($"{thread}/stat").Contains("(.NET TP Worker) R", StringComparison.Ordinal));
@@ -44,7 +48,7 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // A thread has just ended.
+            // A thread exited during enumeration.
             return null;
         }
     }
@@ -67,7 +71,8 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
         return start >= 0 && Utf8Parser.TryParse(text[(start + name.Length)..], out long periods, out _) ? periods : 0;
     }
 
-    // A line is "4:cpu,cpuacct:/path" with cgroups version 1, and "0::/path" with version 2. A container can see its own cgroup as the root.
+    // Lines look like "4:cpu,cpuacct:/path" in cgroup v1 and "0::/path" in v2. Also try the root, because a container may see its cgroup
+    // mounted there.
     private static SafeFileHandle? OpenCpuStatistics()
     {
         try

@@ -5,11 +5,11 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>A mailbox that uses a thread of the thread pool only while it has work.</summary>
+/// <summary>A mailbox that occupies a thread pool thread only while it has work.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 {
-    // After this number of work items or this time, a busy mailbox releases its thread, so that other mailboxes can run.
+    // A busy mailbox yields its thread when it reaches either limit so that other mailboxes can run.
     private const int MaxItemsPerRun = 256;
     private const int MaxMillisecondsPerRun = 20;
 
@@ -18,8 +18,8 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
     private int _scheduled;
 
     /// <summary>Creates an empty mailbox.</summary>
-    /// <param name="name">The name for logs and traces.</param>
-    /// <param name="onUnhandled">Receives each exception that a work item has not handled. The mailbox then runs its next item.</param>
+    /// <param name="name">A name for logs and traces.</param>
+    /// <param name="onUnhandled">Called when a work item throws. The mailbox then continues with the next item.</param>
     public ThreadPoolMailbox(string name, TimeProvider time, Action<MailboxExceptionEventArgs> onUnhandled)
     {
         _onUnhandled = onUnhandled;

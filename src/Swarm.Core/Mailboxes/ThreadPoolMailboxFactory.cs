@@ -4,18 +4,22 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// Creates mailboxes that run on the thread pool, and vital mailboxes that run on at most five threads of this factory. These threads start on
-/// demand, and end when they are idle. Thread-safe.
+/// Creates mailboxes that run on the thread pool or, for <c>CreateVital</c>, on up to five dedicated threads that start on demand and exit
+/// when idle. Thread-safe.
 /// </summary>
 public sealed class ThreadPoolMailboxFactory : IMailboxFactory
 {
-    // 1,000 tokens whose callbacks block for 100 ms are cancelled within a second. The claims of a host limit the waiting items.
+    // Enough threads to cancel 1,000 tokens within a second when each callback blocks for 100 ms. In practice, the queue is bounded by how
+    // much work the host has claimed.
     private static readonly BlockingWorkQueue Cancellations = new("swarm-cancel", maxThreads: 128, capacity: int.MaxValue);
 
     private readonly VitalScheduler? _vital;
 
     /// <summary>Creates a factory.</summary>
-    /// <param name="time">The clock. By default, the system clock. If it has its own timers, as a fake clock has, all mailboxes use the pool.</param>
+    /// <param name="time">
+    /// The clock, which defaults to the system clock. If it implements custom timers, as a fake clock does, all mailboxes use the thread
+    /// pool.
+    /// </param>
     public ThreadPoolMailboxFactory(TimeProvider? time = null)
     {
         Time = time ?? TimeProvider.System;
@@ -23,10 +27,11 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     }
 
     /// <summary>
-    /// Occurs when work in a mailbox throws an exception that it does not handle. The process and the mailbox continue. Without a handler, the
-    /// exception is written to standard error. A <c>SwarmNode</c> handles this event: it logs the exception, stops its parts and becomes unhealthy.
+    /// Occurs when a work item throws an unhandled exception. The process and the mailbox keep running. If there is no handler, the
+    /// exception is written to standard error. <c>SwarmNode</c> handles this event by logging the exception, stopping its components and
+    /// reporting itself unhealthy.
     /// </summary>
-    /// <remarks>Handlers run in that mailbox. An exception in a handler ends the process.</remarks>
+    /// <remarks>Handlers run in the mailbox that threw. An exception from a handler terminates the process.</remarks>
     public event EventHandler<MailboxExceptionEventArgs>? UnhandledException;
 
     /// <inheritdoc/>

@@ -3,8 +3,8 @@
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Starts background threads, and never throws. If the system refuses a thread, the thread pool runs its work: the callers have already
-/// counted the thread, and work waits for it. Thread-safe.
+/// Starts background threads without throwing. Falls back to the thread pool if the OS cannot create a thread, because callers have already
+/// counted the thread and queued work for it. Thread-safe.
 /// </summary>
 internal sealed class ThreadStarter(Action<Thread> start, Action<string> report)
 {

@@ -5,7 +5,7 @@ using System.Diagnostics;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>A mailbox that uses a thread of a <see cref="VitalScheduler"/> while it has work.</summary>
+/// <summary>A mailbox that runs on the dedicated threads of a <see cref="VitalScheduler"/>.</summary>
 internal sealed class VitalMailbox(string name, VitalScheduler scheduler, Action<MailboxExceptionEventArgs> onUnhandled) : Mailbox
 {
     private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _queue = new();
@@ -22,8 +22,8 @@ internal sealed class VitalMailbox(string name, VitalScheduler scheduler, Action
         Schedule();
     }
 
-    /// <summary>Runs work until the mailbox is empty, or until a time has passed.</summary>
-    /// <returns>True if the time has passed.</returns>
+    /// <summary>Runs work items until the mailbox is empty or the time slice expires.</summary>
+    /// <returns>True if the time slice expired.</returns>
     public bool RunFor(TimeSpan time)
     {
         long started = Stopwatch.GetTimestamp();
@@ -43,7 +43,10 @@ internal sealed class VitalMailbox(string name, VitalScheduler scheduler, Action
         return hasPassed;
     }
 
-    /// <summary>Runs one item on the calling thread. A task that it completes does not run the continuations of the application there.</summary>
+    /// <summary>
+    /// Runs one item on the calling thread. Setting the synchronization context keeps application continuations from running inline when
+    /// the item completes a task.
+    /// </summary>
     public void Run(SendOrPostCallback work, object? state)
     {
         SetSynchronizationContext(this);

@@ -2,14 +2,14 @@
 #pragma warning disable RS0030 // This I/O adapter runs mailboxes on threads.
 namespace Swarm.Core.Internal;
 
-/// <summary>Runs mailboxes on a few vital threads, which start on demand and end when they are idle. Thread-safe.</summary>
+/// <summary>Runs mailboxes on a few dedicated threads that start on demand and exit when idle. Thread-safe.</summary>
 /// <remarks>
-/// Waking a thread costs more than most work. So a thread that posts to another mailbox runs this mailbox next, as Go's scheduler does. Another
-/// thread helps after a long turn, after a post from outside, and when the thread of the timers finds waiting work.
+/// Waking a thread costs more than most work items, so a thread that posts to another mailbox goes on to run it, as in Go's scheduler.
+/// Another thread is woken only when a mailbox exhausts its time slice, an outside thread posts work, or the timer thread finds a backlog.
 /// </remarks>
 internal sealed class VitalScheduler
 {
-    // A controller and the restore of a snapshot can each keep one of them for a long time.
+    // A controller and a snapshot restore can each tie up a thread for a long time.
     public const int MaxThreads = 4;
 
     private static readonly TimeSpan TurnTime = TimeSpan.FromMilliseconds(1);
@@ -21,7 +21,7 @@ internal sealed class VitalScheduler
     private readonly Lock _gate = new();
     private readonly Queue<VitalMailbox> _ready = new();
 
-    // A SemaphoreSlim would spin before it sleeps. The last thread is woken first, so the others can end.
+    // Uses events because SemaphoreSlim spins before sleeping. Threads are woken in LIFO order so that surplus ones can time out and exit.
     private readonly List<AutoResetEvent> _idle = [];
     private int _threads;
 
@@ -57,7 +57,7 @@ internal sealed class VitalScheduler
         }
     }
 
-    /// <summary>Wakes a further thread if work waits, for example behind a long turn.</summary>
+    /// <summary>Wakes another thread if work is waiting, for example behind a long-running item.</summary>
     public void Help() => Wake(minReady: 1);
 
     private void Wake(int minReady)
@@ -139,7 +139,7 @@ internal sealed class VitalScheduler
                 }
             }
 
-            // Another thread has selected this one, and sets the event in a moment.
+            // Another thread has already picked this one to wake and is about to set the event.
             wake.WaitOne();
         }
     }

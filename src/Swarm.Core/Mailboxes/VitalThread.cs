@@ -6,7 +6,8 @@ using System.Diagnostics.Metrics;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// The threads on which Raft, the store and leases depend. They never run code of the application, because that code can block. Thread-safe.
+/// Provides the dedicated threads that Raft, the store and leases depend on. They never run application code, which might block.
+/// Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class VitalThread
@@ -16,23 +17,25 @@ public static class VitalThread
     [ThreadStatic]
     private static bool _isCurrent;
 
-    /// <summary>Gets whether the calling thread is vital.</summary>
+    /// <summary>Gets whether the caller is running on one of the dedicated threads.</summary>
     public static bool IsCurrent => _isCurrent;
 
-    /// <summary>Starts a vital thread. It does not keep the process alive.</summary>
+    /// <summary>Starts a dedicated background thread.</summary>
     public static void Start(string name, Action run) => ThreadStarter.System.Start(name, () =>
         {
             _isCurrent = true;
             run();
 
-            // The thread can be one of the pool.
+            // Reset the flag in case ThreadStarter fell back to the thread pool.
             _isCurrent = false;
         });
 
-    /// <summary>Records a measurement on another thread, because its listeners can block. If too many wait, it is dropped.</summary>
+    /// <summary>
+    /// Records a measurement on another thread because metric listeners may block. The measurement is dropped if the queue is full.
+    /// </summary>
     public static void PostMeasurement(Action record) => Listeners.TryPost(record);
 
-    /// <summary>Adds to a counter. A vital thread does not run its listeners.</summary>
+    /// <summary>Increments a counter without running its listeners on a dedicated thread.</summary>
     public static void Measure(this Counter<long> counter, long value, params ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         if (_isCurrent && counter.Enabled)
@@ -45,7 +48,7 @@ public static class VitalThread
         }
     }
 
-    /// <summary>Records a value of a histogram. A vital thread does not run its listeners.</summary>
+    /// <summary>Records a histogram value without running its listeners on a dedicated thread.</summary>
     public static void Measure(this Histogram<double> histogram, double value, params ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         if (_isCurrent && histogram.Enabled)

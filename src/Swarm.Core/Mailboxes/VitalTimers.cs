@@ -4,10 +4,12 @@ using System.Diagnostics;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>A clock whose timers fire on a vital thread. The timers of .NET need the thread pool. Thread-safe.</summary>
-/// <param name="clock">Provides the time.</param>
-/// <param name="scheduler">Gets help from this thread: about ten times in a second on a manager, otherwise twice.</param>
-/// <param name="context">The context of the callbacks.</param>
+/// <summary>A clock whose timers fire on a dedicated thread, unlike .NET timers, which depend on the thread pool. Thread-safe.</summary>
+/// <param name="clock">The underlying time source.</param>
+/// <param name="scheduler">
+/// The scheduler to check for stalled work, about ten times per second on a manager and twice per second elsewhere.
+/// </param>
+/// <param name="context">The synchronization context for timer callbacks.</param>
 #pragma warning disable CA1001 // The event lives as long as the factory of the mailboxes, which has no end.
 internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, VitalMailbox context) : TimeProvider
 #pragma warning restore CA1001
@@ -44,7 +46,7 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
         return timer;
     }
 
-    /// <summary>Resumes the checks for work that is stuck behind a long turn. They stop while the scheduler is idle.</summary>
+    /// <summary>Resumes checking for work stuck behind a long-running item. The checks pause while the scheduler is idle.</summary>
     public void WatchScheduler()
     {
         lock (_gate)
@@ -64,7 +66,7 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
         }
     }
 
-    /// <summary>Starts the thread, unless it runs.</summary>
+    /// <summary>Starts the timer thread if it is not already running.</summary>
     private void Start()
     {
         lock (_gate)
@@ -166,7 +168,7 @@ internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, 
             _timers.Remove(timer);
             if (timer.Period > TimeSpan.Zero)
             {
-                // After a pause of the process, the timer fires once.
+                // Coalesce any ticks missed while the process was paused.
                 timer.Due = timer.Due + timer.Period > now ? timer.Due + timer.Period : now + timer.Period;
                 _timers.Add(timer);
             }

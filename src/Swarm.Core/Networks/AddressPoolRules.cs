@@ -5,17 +5,17 @@ using System.Net.Sockets;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The ranges from which a cluster takes the subnets of networks that do not request a subnet. Thread-safe.</summary>
+/// <summary>Defaults and validation for address pools, which supply subnets to networks that do not specify one. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class AddressPoolRules
 {
-    /// <summary>The pool of a cluster that sets none.</summary>
+    /// <summary>The default address pool.</summary>
     public const string Default = "10.0.0.0/8";
 
-    /// <summary>The prefix length of the subnets, if the cluster sets none.</summary>
+    /// <summary>The default subnet prefix length.</summary>
     public const int DefaultSubnetSize = 24;
 
-    /// <summary>The longest prefix of IPv4 subnets. Such a subnet has 8 addresses, and some of them are not for tasks.</summary>
+    /// <summary>The maximum IPv4 subnet prefix length. It provides 8 addresses, some of which are reserved.</summary>
     public const int MaxSubnetSize = 29;
 
     /// <summary>The maximum number of pools.</summary>
@@ -31,19 +31,21 @@ public static class AddressPoolRules
         ),
     ];
 
-    /// <summary>Gets whether the subnet of a new network only requests a size. Then the network gets a free subnet of this size.</summary>
+    /// <summary>
+    /// Determines whether a requested subnet specifies only a size, in which case any free subnet of that size is allocated.
+    /// </summary>
     /// <param name="subnet">The requested subnet.</param>
-    /// <returns>True if the subnet starts with the address 0, for example <c>0.0.0.0/26</c>.</returns>
+    /// <returns>True if the base address is all zeros, as in <c>0.0.0.0/26</c>.</returns>
     public static bool IsSizeOnly(IPNetwork subnet) =>
         subnet.BaseAddress.Equals(IPAddress.Any) || subnet.BaseAddress.Equals(IPAddress.IPv6Any);
 
-    /// <summary>Gets whether the machines can route all addresses of a range.</summary>
+    /// <summary>Determines whether every address in a range is routable.</summary>
     /// <returns>False if the range contains loopback, link-local, multicast or reserved addresses.</returns>
     internal static bool IsRoutable(IPNetwork range) => Array.TrueForAll(_unusable, r => !IpRanges.Overlap(r, range));
 
-    /// <summary>Checks the pools of a new cluster.</summary>
-    /// <param name="pools">The IPv4 ranges, for example <c>10.20.0.0/16</c>. Each of them needs place for at least one subnet.</param>
-    /// <param name="subnetSize">The prefix length of the subnets: 8 to <see cref="MaxSubnetSize"/>.</param>
+    /// <summary>Validates the address pools for a new cluster.</summary>
+    /// <param name="pools">The IPv4 ranges, such as <c>10.20.0.0/16</c>. Each must fit at least one subnet.</param>
+    /// <param name="subnetSize">The subnet prefix length, from 8 to <see cref="MaxSubnetSize"/>.</param>
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: a pool is not an IPv4 range, is too small, or overlaps with another pool.
     /// </exception>

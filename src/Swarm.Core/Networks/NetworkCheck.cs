@@ -4,24 +4,24 @@ using System.ComponentModel;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// A check that a node runs in its networks. Checks are the arguments of tasks of the kind <see cref="RuntimeNames.NetworkCheck"/>.
-/// Immutable and thread-safe.
+/// A network diagnostic that a node runs, passed as an argument to a <see cref="RuntimeNames.NetworkCheck"/> task. Immutable and
+/// thread-safe.
 /// </summary>
 /// <param name="Kind">The kind of check.</param>
 /// <param name="Target">
-/// The checked item, without spaces: a name such as <c>web.front</c>, an IP address, an address with a port such as <c>10.0.1.2:80</c>, a
-/// port, or <c>networks</c> for the node.
+/// What to check: a name such as <c>web.front</c>, an IP address, an endpoint such as <c>10.0.1.2:80</c>, a port, or <c>networks</c> for
+/// the node itself. Must not contain spaces.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
 {
-    /// <summary>Parses the text of a check.</summary>
+    /// <summary>Parses a check from its string form.</summary>
     /// <param name="text">The result of <see cref="ToString"/>, for example <c>name web.front</c>.</param>
-    /// <returns>The check. Null if the text has another format.</returns>
+    /// <returns>The check, or null if the string is malformed.</returns>
     public static NetworkCheck? TryParse(string text) =>
         text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known ? new NetworkCheck(known, target) : null;
 
-    /// <summary>Creates the text of the check.</summary>
+    /// <summary>Formats the check as a string.</summary>
     /// <returns>The kind and the target, for example <c>name web.front</c>.</returns>
     public override string ToString() => $"{NameOf(Kind)} {Target}";
 

@@ -3,26 +3,26 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The kinds of checks that a node can run in its networks.</summary>
+/// <summary>The kinds of network checks that a node can run.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum NetworkCheckKind
 {
-    /// <summary>Looks up a name, as a task does. The value of the result is the list of addresses, separated by commas.</summary>
+    /// <summary>Resolves a name as a task would. The result value is a comma-separated list of addresses.</summary>
     Name,
 
     /// <summary>
-    /// Sends small and large packets to an address. The value of the result is the size of the largest packet in bytes that arrived.
+    /// Sends small and large packets to an address. The result value is the size, in bytes, of the largest packet delivered.
     /// </summary>
     Address,
 
-    /// <summary>Connects to an address and TCP port, as a task does.</summary>
+    /// <summary>Opens a TCP connection to an endpoint as a task would.</summary>
     Connection,
 
-    /// <summary>Connects to a published TCP port of the node, from the node itself.</summary>
+    /// <summary>Connects to one of the node's published TCP ports from the node itself.</summary>
     Port,
 
     /// <summary>
-    /// Asks the node for errors of its networks. The error of the result contains all of them. Its value is empty, or
+    /// Collects all of the node's network errors into the result's error message. The result value is either empty or
     /// <see cref="NetworkCheckResult.CannotEncrypt"/>.
     /// </summary>
     Node,

@@ -4,28 +4,27 @@ using System.ComponentModel;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// The result of a <see cref="NetworkCheck"/>. The task that ran the check writes it to its output, one line for each result. Immutable and
-/// thread-safe.
+/// The result of a <see cref="NetworkCheck"/>. The task that runs the checks outputs one result per line. Immutable and thread-safe.
 /// </summary>
 /// <param name="Check">The check.</param>
-/// <param name="Value">The value, without spaces. <see cref="NetworkCheckKind"/> describes it. Empty if there is none.</param>
-/// <param name="Error">The reason why the check failed, in one line. Empty if it succeeded.</param>
+/// <param name="Value">The value described by <see cref="NetworkCheckKind"/>, or empty if there is none. Must not contain spaces.</param>
+/// <param name="Error">A single-line error message, or empty if the check succeeded.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NetworkCheckResult(NetworkCheck Check, string Value, string Error)
 {
-    /// <summary>The value of <see cref="NetworkCheckKind.Node"/> if the node cannot encrypt its tunnels.</summary>
+    /// <summary>The value that a <see cref="NetworkCheckKind.Node"/> check reports when the node cannot encrypt its tunnels.</summary>
     public const string CannotEncrypt = "cannot-encrypt";
 
     private const string NoValue = "-";
 
     /// <summary>Parses a line of output.</summary>
-    /// <returns>The result. Null if the line has another format.</returns>
+    /// <returns>The result, or null if the line is malformed.</returns>
     public static NetworkCheckResult? TryParse(string line) =>
         line.Split(' ', 4) is [var kind, var target, var value, .. var error] && NetworkCheck.TryParse($"{kind} {target}") is { } check
             ? new NetworkCheckResult(check, value == NoValue ? "" : value, string.Concat(error))
             : null;
 
-    /// <summary>Creates the line of output.</summary>
-    /// <returns>For example <c>name web.front 10.0.1.2</c>, or <c>address 10.0.1.5 - no response</c>.</returns>
+    /// <summary>Formats the result as a line of output.</summary>
+    /// <returns>A line such as <c>name web.front 10.0.1.2</c> or <c>address 10.0.1.5 - no response</c>.</returns>
     public override string ToString() => $"{Check} {(Value.Length == 0 ? NoValue : Value)}{(Error.Length == 0 ? "" : " " + Error)}";
 }

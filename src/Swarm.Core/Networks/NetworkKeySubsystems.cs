@@ -5,8 +5,7 @@ using Swarm.Api;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// The purposes of the network keys of a cluster: the values of <see cref="EncryptionKey.Subsystem"/>. SwarmKit and Docker Engines use the
-/// same names.
+/// The <see cref="EncryptionKey.Subsystem"/> values, which identify what a network key is used for. They match SwarmKit and Docker Engine.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NetworkKeySubsystems
@@ -14,6 +13,6 @@ public static class NetworkKeySubsystems
     /// <summary>The keys for the gossip protocol between nodes.</summary>
     public const string Gossip = "networking:gossip";
 
-    /// <summary>The keys for traffic between the tasks of encrypted networks.</summary>
+    /// <summary>The keys for task-to-task traffic on encrypted networks.</summary>
     public const string Ipsec = "networking:ipsec";
 }

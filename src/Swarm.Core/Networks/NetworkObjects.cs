@@ -6,62 +6,61 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads the settings of network objects. SwarmKit and Docker Engines use the same names and formats. Thread-safe.</summary>
+/// <summary>Constants and helpers for reading network settings. Names and formats match SwarmKit and Docker Engine. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NetworkObjects
 {
-    /// <summary>The driver of networks that span several nodes. It is the default.</summary>
+    /// <summary>The default driver, used for networks that span multiple nodes.</summary>
     public const string Overlay = SwarmDefaults.NetworkDriver;
 
-    /// <summary>The driver of the predefined network <c>host</c>: tasks use the network of their node.</summary>
+    /// <summary>The driver for the predefined <c>host</c> network, on which tasks share their node's network stack.</summary>
     public const string Host = "host";
 
-    /// <summary>The driver of the predefined network <c>bridge</c>: tasks use the default network of their node's engine.</summary>
+    /// <summary>The driver for the predefined <c>bridge</c> network, which connects tasks to the local engine's default network.</summary>
     public const string Bridge = "bridge";
 
-    /// <summary>The name of the network for published ports.</summary>
+    /// <summary>The name of the ingress network, which carries traffic for published ports.</summary>
     public const string Ingress = "ingress";
 
-    /// <summary>The label of the networks <c>host</c> and <c>bridge</c>. Its value is <c>true</c>.</summary>
+    /// <summary>The label set to <c>true</c> on the predefined <c>host</c> and <c>bridge</c> networks.</summary>
     public const string PredefinedLabel = "com.docker.swarm.predefined";
 
     /// <summary>
-    /// The label of a network in a Docker Engine through which containers join a network of the cluster. Its value is the id of the network
-    /// of the cluster.
+    /// The label on a Docker Engine network that connects containers to a cluster network. Its value is the cluster network's ID.
     /// </summary>
     public const string EngineNetworkLabel = "swarm.ext.v1.network.id";
 
-    /// <summary>The driver option with the VXLAN numbers of an allocated network, separated by commas: one for each IPv4 range.</summary>
+    /// <summary>The driver option that holds a network's allocated VXLAN IDs as a comma-separated list, one per IPv4 range.</summary>
     public const string VxlanIdsOption = "com.docker.network.driver.overlay.vxlanid_list";
 
-    /// <summary>The highest VXLAN number. The number has 24 bits, and 0 is not valid.</summary>
+    /// <summary>The highest VXLAN ID. IDs are nonzero 24-bit values.</summary>
     public const uint MaxVxlanId = (1 << 24) - 1;
 
-    /// <summary>The driver option with the MTU in bytes.</summary>
+    /// <summary>The driver option that sets the MTU, in bytes.</summary>
     public const string MtuOption = "com.docker.network.driver.mtu";
 
-    /// <summary>The driver option that encrypts traffic between nodes. Docker only checks whether it exists.</summary>
+    /// <summary>The driver option that encrypts traffic between nodes. Docker checks only for its presence.</summary>
     public const string EncryptedOption = "encrypted";
 
-    /// <summary>The driver option for direct server return. Docker only checks whether it exists.</summary>
+    /// <summary>The driver option that enables direct server return. Docker checks only for its presence.</summary>
     public const string DirectReturnOption = "dsr";
 
-    /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
-    /// <returns>True for each driver except <see cref="Overlay"/>.</returns>
+    /// <summary>Gets whether the network is local to each node. Managers do not allocate addresses for such networks.</summary>
+    /// <returns>True for every driver except <see cref="Overlay"/>.</returns>
     public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
 
-    /// <summary>Gets whether two services cannot publish these ports at the same time.</summary>
-    /// <param name="port">The port of one service. A published port of 0 has no conflicts.</param>
-    /// <param name="other">The port of the other service.</param>
-    /// <returns>False if both use host mode, because their tasks can run on different nodes.</returns>
+    /// <summary>Determines whether two services' published ports conflict.</summary>
+    /// <param name="port">The first service's port. A published port of 0 never conflicts.</param>
+    /// <param name="other">The other service's port.</param>
+    /// <returns>True if they conflict. Two host-mode ports never do, because their tasks can run on different nodes.</returns>
     public static bool ConflictsWith(this PortConfig port, PortConfig other) =>
         port.PublishedPort != 0
         && port.PublishedPort == other.PublishedPort
         && port.Protocol == other.Protocol
         && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
 
-    /// <summary>Gets the address ranges that were allocated.</summary>
-    /// <returns>The ranges, in the order of the object. Empty if the network is not allocated.</returns>
+    /// <summary>Gets the network's allocated subnets.</summary>
+    /// <returns>The subnets in stored order, or an empty list if none are allocated.</returns>
     public static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
     {
         return
@@ -73,9 +72,9 @@ public static class NetworkObjects
         ];
     }
 
-    /// <summary>Gets a driver option. An option of the user has priority over an allocated option.</summary>
+    /// <summary>Gets a driver option. A user-specified value takes precedence over an allocated one.</summary>
     /// <param name="name">The name of the option.</param>
-    /// <returns>The value. Null if the network does not have the option.</returns>
+    /// <returns>The value, or null if the option is not set.</returns>
     public static string? GetOption(this Network network, string name)
     {
         if (network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested))
@@ -91,15 +90,17 @@ public static class NetworkObjects
         return null;
     }
 
-    /// <summary>Gets whether all networks of a task, apart from the ingress network, are internal.</summary>
-    /// <remarks>A user's container has one task per network, so that task says nothing about its other networks.</remarks>
+    /// <summary>Gets whether all of a task's networks, other than ingress, are internal.</summary>
+    /// <remarks>
+    /// Always false for attachment tasks. A standalone container has one per network, so a single task does not show all of its networks.
+    /// </remarks>
     public static bool IsInternal(ClusterTask task) =>
         task.Spec?.Attachment is null
         && task.Networks.Any(static a => a.Network is { Spec.Internal: true } network && !network.IsIngress())
         && task.Networks.All(static a => a.Network is { } network && (network.Spec is { Internal: true } || network.IsIngress()));
 
-    /// <summary>Parses an address as in network attachments, for example <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
-    /// <returns>The address without the prefix length. Null if the text contains no address.</returns>
+    /// <summary>Parses a network attachment address, such as <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
+    /// <returns>The address without its prefix length, or null if it is invalid.</returns>
     public static IPAddress? ParseAddress(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

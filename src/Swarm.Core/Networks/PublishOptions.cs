@@ -6,15 +6,15 @@ using Swarm.Api;
 namespace Swarm.Core;
 
 /// <summary>
-/// More options of a published port. SwarmKit's API has no fields for them, so a label of the service contains them. Managers that do not
-/// know the label keep it. Immutable and thread-safe.
+/// Additional options for a published port. SwarmKit's API has no fields for them, so they are stored in a service label, which managers
+/// preserve even if they do not recognize it. Immutable and thread-safe.
 /// </summary>
 public sealed record PublishOptions
 {
-    /// <summary>Gets whether a node forwards connections only to its own tasks. Default: false.</summary>
+    /// <summary>Gets whether each node forwards connections only to its local tasks. The default is false.</summary>
     public bool IsLocal { get; init; }
 
-    /// <summary>The first part of the labels. The target port and the protocol follow, for example <c>80-tcp</c>.</summary>
+    /// <summary>The label prefix, which is followed by the target port and protocol, as in <c>80-tcp</c>.</summary>
     internal const string LabelPrefix = "swarm.ext.v1.publish.";
 
     private const string Local = "local";
@@ -22,7 +22,8 @@ public sealed record PublishOptions
     private const string Translated = "keep-address=false";
 
     /// <summary>
-    /// Gets the address of the host on which the port is published. Default: null, which means all addresses. 0.0.0.0 and :: become null.
+    /// Gets the host address to publish the port on, or null (the default) for all addresses. <c>0.0.0.0</c> and <c>::</c> are normalized
+    /// to null.
     /// </summary>
     public IPAddress? HostAddress
     {
@@ -31,27 +32,29 @@ public sealed record PublishOptions
     }
 
     /// <summary>
-    /// Gets whether tasks see the addresses of the clients, where the nodes support this. If it is false, tasks see an address of the network
-    /// for published ports. Default: true.
+    /// Gets whether client IP addresses are preserved on nodes that support it. When false, tasks see an ingress network address instead.
+    /// The default is true.
     /// </summary>
     public bool KeepsAddress { get; init; } = true;
 
-    /// <summary>Gets the name of the label for a port. All publications of the same target port share their options.</summary>
+    /// <summary>Gets the label name for a port. Mappings to the same target port share their options.</summary>
     /// <returns>The name.</returns>
     internal static string LabelOf(PortConfig port) =>
         string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port.TargetPort}-{port.Protocol.ToString().ToLowerInvariant()}");
 
-    /// <summary>Gets the options of a port.</summary>
-    /// <param name="service">The annotations of the service, or null.</param>
-    /// <returns>The options. The defaults if the label is missing or invalid.</returns>
+    /// <summary>Gets the options for a port.</summary>
+    /// <param name="service">The service's annotations, or null.</param>
+    /// <returns>The options, or the defaults if the label is missing or invalid.</returns>
     public static PublishOptions Get(Annotations? service, PortConfig port) =>
         service is not null && service.Labels.TryGetValue(LabelOf(port), out string? text)
             ? TryParse(text) ?? new PublishOptions()
             : new PublishOptions();
 
-    /// <summary>Parses the value of a label: <c>local</c>, <c>address=IP</c> and <c>keep-address=false</c>, separated by commas.</summary>
-    /// <param name="text">The value.</param>
-    /// <returns>The options. Null if the value is invalid.</returns>
+    /// <summary>
+    /// Parses a comma-separated label value that may contain <c>local</c>, <c>address=IP</c> and <c>keep-address=false</c>.
+    /// </summary>
+    /// <param name="text">The label value.</param>
+    /// <returns>The options, or null if the value is invalid.</returns>
     internal static PublishOptions? TryParse(string text)
     {
         var options = new PublishOptions();
@@ -80,8 +83,8 @@ public sealed record PublishOptions
         return options;
     }
 
-    /// <summary>Creates the value of the label.</summary>
-    /// <returns>The value. Empty for the defaults, which need no label.</returns>
+    /// <summary>Formats the options as a label value.</summary>
+    /// <returns>The label value, or an empty string for the defaults, which need no label.</returns>
     public override string ToString() =>
         string.Join(
             ',',

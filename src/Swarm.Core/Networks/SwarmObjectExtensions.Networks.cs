@@ -7,7 +7,7 @@ namespace Swarm.Core;
 
 public static partial class SwarmObjectExtensions
 {
-    // As in "docker ps". All commands of Docker accept this form.
+    // The short ID shown by "docker ps", which all Docker commands accept.
     private const int ShortIdLength = 12;
 
     /// <summary>
@@ -66,7 +66,7 @@ public static partial class SwarmObjectExtensions
             return "";
         }
 
-        // Docker Engines in swarm mode know the id when they request the address. Other nodes report it later.
+        // Docker Engine in swarm mode knows the container ID when it requests the address; other nodes report it later.
         string id = task.Status?.Container is { ContainerId.Length: > 0 } reported ? reported.ContainerId : attachment.ContainerId;
         return id.Length > ShortIdLength ? id[..ShortIdLength] : id;
     }

@@ -7,36 +7,36 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Defines how a node reports that a port which is published on all nodes does not work there, for example because another program uses
-/// it. Thread-safe.
+/// Defines how a node reports that it cannot serve a cluster-wide published port, for example because another process is using it.
+/// Thread-safe.
 /// </summary>
 /// <remarks>
-/// The description of the node has an engine label for each such port, because all managers keep these labels. The node removes the label
-/// when the port works.
+/// The node adds an engine label to its description for each affected port and removes it once the port works. Engine labels are used
+/// because all managers preserve them.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class UnpublishedPorts
 {
-    /// <summary>The first part of the labels. The published port and the protocol follow, for example <c>8080-tcp</c>.</summary>
+    /// <summary>The label prefix, which is followed by the published port and protocol, as in <c>8080-tcp</c>.</summary>
     internal const string LabelPrefix = "swarm.ext.v1.unpublished.";
 
-    /// <summary>The value of the label if the node does not have the address on which the port is published.</summary>
+    /// <summary>The label value used when the port is published on an address that the node does not have.</summary>
     public const string NoAddress = "no-address";
 
     /// <summary>The maximum number of ports that a node reports.</summary>
     public const int MaxPorts = 20;
 
-    /// <summary>Gets the name of the label for a port.</summary>
+    /// <summary>Gets the label name for a port.</summary>
     /// <param name="port">The published port.</param>
-    /// <param name="protocol">The protocol, for example <c>tcp</c>, in any case.</param>
+    /// <param name="protocol">The case-insensitive protocol name, such as <c>tcp</c>.</param>
     /// <returns>The name.</returns>
     public static string LabelOf(uint port, string protocol) =>
         string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port}-{protocol.ToLowerInvariant()}");
 
-    /// <summary>Gets why a published port does not work on a node.</summary>
+    /// <summary>Gets the reason a published port is unavailable on a node.</summary>
     /// <returns>
-    /// What happened, then what to do, without the last full stop. <see cref="NoAddress"/> if the node does not have the address of the
-    /// port. Empty if the node has reported no problem.
+    /// A description of the problem and its fix, with no trailing period; <see cref="NoAddress"/> if the node lacks the port's address; or
+    /// an empty string if no problem was reported.
     /// </returns>
     public static string GetReason(Node node, PortConfig port) =>
         node.Description?.Engine is { } engine

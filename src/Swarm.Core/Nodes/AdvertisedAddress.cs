@@ -4,18 +4,20 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The address at which callers reach the ports of a node. Thread-safe.</summary>
+/// <summary>Resolves the address at which a node's ports can be reached. Thread-safe.</summary>
 /// <remarks>
-/// The status of a node has the source address of its session. Behind NAT or with several addresses, the node does not listen there. The
-/// status keeps this address, because constraints must not depend on an address that a node can select.
+/// A node's status holds its session's source address, which may not be where it listens if it is behind NAT or multihomed. The advertised
+/// address is stored separately because placement constraints must not rely on an address that the node can choose.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class AdvertisedAddress
 {
-    /// <summary>The engine label with the IP address from the options of a node. A node without such an address has no label.</summary>
+    /// <summary>The engine label that holds a node's configured IP address, if it has one.</summary>
     public const string Label = "swarm.ext.v1.advertised-address";
 
-    /// <summary>Gets the address of a node. If <see cref="ReportedAddress"/> rejects the label, this is the source of its session.</summary>
-    /// <returns>An IP address. Empty if the node never connected to a manager.</returns>
+    /// <summary>
+    /// Gets a node's advertised address, falling back to its session's source address if <see cref="ReportedAddress"/> rejects the label.
+    /// </summary>
+    /// <returns>An IP address, or an empty string if the node has never connected to a manager.</returns>
     public static string Get(Node node) => ReportedAddress.Select(node, Label);
 }

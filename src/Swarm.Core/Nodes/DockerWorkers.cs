@@ -7,22 +7,20 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Recognizes Docker Engines that are workers themselves (swarm mode). They do not receive the content of networks from managers: they send
-/// it to each other with a gossip protocol. Nodes of this project can take part in this protocol. Thread-safe.
+/// Identifies Docker Engines that have joined as swarm-mode workers. They exchange network state by gossip instead of receiving it from
+/// managers, and nodes running this library can participate. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DockerWorkers
 {
-    /// <summary>The TCP and UDP port of the gossip protocol. Docker Engines cannot use another port.</summary>
+    /// <summary>The TCP and UDP gossip port, which is not configurable in Docker Engine.</summary>
     public const ushort GossipPort = 7946;
 
-    /// <summary>
-    /// The engine label with which a node of this project reports that it takes part in the gossip protocol. Its value is <c>true</c>.
-    /// </summary>
+    /// <summary>The engine label that a node running this library sets to <c>true</c> when it participates in gossip.</summary>
     public const string GossipLabel = "swarm.ext.v1.docker-gossip";
 
     /// <summary>Gets whether a node is a Docker Engine in swarm mode.</summary>
-    /// <returns>False also for a node that has not described itself yet.</returns>
+    /// <returns>False for other nodes, including those that have not reported a description yet.</returns>
     public static bool IsDockerEngine(Node node)
     {
         if (node.Description?.Engine is not { } engine || !engine.HasNetworkDriver(NetworkObjects.Overlay))
@@ -30,7 +28,7 @@ public static class DockerWorkers
             return false;
         }
 
-        // Nodes of this project list their runtimes. This runs for each node and task, and an enumerator would allocate memory.
+        // Only our nodes list runtime plugins. Avoid allocating an enumerator, since this runs per node and task.
         for (int i = 0; i < engine.Plugins.Count; i++)
         {
             if (engine.Plugins[i].Type == RuntimeNames.PluginType)
@@ -42,7 +40,7 @@ public static class DockerWorkers
         return true;
     }
 
-    /// <summary>Gets whether a node of this project takes part in the gossip protocol. Then its networks also span Docker Engines.</summary>
+    /// <summary>Gets whether a node running this library participates in gossip, which extends its networks to Docker Engines.</summary>
     /// <returns>False for Docker Engines.</returns>
     public static bool HasGossip(Node node) =>
         !IsDockerEngine(node)
@@ -53,7 +51,7 @@ public static class DockerWorkers
     /// <summary>
     /// Gets the address at which a node listens on <see cref="GossipPort"/>, or will listen as soon as it has the network keys.
     /// </summary>
-    /// <returns>The address. Null if the node does not use the port, is DOWN, or never connected to a manager.</returns>
+    /// <returns>The address, or null if the node does not use gossip, is down, or has never connected to a manager.</returns>
     public static IPAddress? GetGossipAddress(Node node)
     {
         if (

@@ -6,10 +6,11 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The time for which the tasks of a drained node wait for their replacements. Pure functions.</summary>
+/// <summary>Pure functions for the drain deadline, which limits how long a draining node's tasks wait for their replacements.</summary>
 /// <remarks>
-/// The spec of the node has two labels while the drain waits. A client can set the first, and the leader adds the second. The leader removes
-/// both when the tasks have moved, or at the deadline. Without them, all tasks of a drained node stop, as in SwarmKit.
+/// During a drain, the node spec carries a deadline label, which a client may set, and a start time label, which the leader adds. The
+/// leader removes both once the tasks have moved or the deadline passes. Without the labels, all tasks on a drained node are stopped, as in
+/// SwarmKit.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DrainDeadline
@@ -19,19 +20,19 @@ public static class DrainDeadline
 
     private static readonly TimeSpan Max = TimeSpan.FromDays(30);
 
-    /// <summary>Gets the deadline of a drain without a request: one hour, as in Nomad.</summary>
+    /// <summary>Gets the default drain deadline: one hour, as in Nomad.</summary>
     public static TimeSpan Default { get; } = TimeSpan.FromHours(1);
 
-    /// <summary>Gets the start of a drain. Null if the spec has none.</summary>
+    /// <summary>Gets the time the drain started, or null if it is not set.</summary>
     public static DateTimeOffset? FindStart(NodeSpec? spec) =>
         DateTimeOffset.TryParse(LabelValues.Find(spec?.Annotations, StartLabel), CultureInfo.InvariantCulture, out DateTimeOffset start)
             ? start
             : null;
 
-    /// <summary>Gets the time from the start of a drain to its deadline. Null if the spec has none.</summary>
+    /// <summary>Gets the deadline relative to the start of the drain, or null if it is not set.</summary>
     public static TimeSpan? Find(NodeSpec? spec) => LabelValues.ParseDuration(LabelValues.Find(spec?.Annotations, Label));
 
-    /// <summary>Creates a copy of a spec with other values. Null removes a value.</summary>
+    /// <summary>Returns a copy of a spec with the given deadline and start time. Null clears a value.</summary>
     public static NodeSpec With(NodeSpec spec, TimeSpan? deadline, DateTimeOffset? start)
     {
         NodeSpec copy = spec.Clone();
@@ -39,11 +40,11 @@ public static class DrainDeadline
         return copy;
     }
 
-    /// <summary>Gets the name and the labels of a node, without the labels that the leader sets.</summary>
+    /// <summary>Gets a node's name and labels, excluding labels set by the leader.</summary>
     public static Annotations GetUserAnnotations(Node node) =>
         OtherCluster.With(With(node.Spec ?? new NodeSpec(), null, null).Annotations, null);
 
-    /// <summary>Changes a spec. A deadline without a start requests that it counts from now.</summary>
+    /// <summary>Sets the drain labels in place. Omit the start time to have the deadline count from now.</summary>
     public static void Set(NodeSpec spec, TimeSpan? deadline, DateTimeOffset? start)
     {
         spec.Annotations?.Labels.Remove(Label);
@@ -62,7 +63,7 @@ public static class DrainDeadline
     }
 
     /// <summary>Rejects a deadline that is out of range.</summary>
-    /// <exception cref="SwarmException">InvalidArgument: the message contains the range.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the deadline is invalid. The message gives the allowed range.</exception>
     public static void Validate(NodeSpec spec)
     {
         if (LabelValues.Find(spec.Annotations, Label) is { } text)

@@ -6,28 +6,28 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The named volumes of the driver <c>local</c> that a node reports, and the id of its container engine. Thread-safe.</summary>
-/// <remarks>Both are engine labels, so the cluster still knows them while the node is DOWN. Docker's own agent reports neither.</remarks>
+/// <summary>Reads and formats the named <c>local</c> volumes and the container engine ID that a node reports. Thread-safe.</summary>
+/// <remarks>Both are stored as engine labels, so they remain available while the node is down. Docker's agent reports neither.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class EngineVolumes
 {
-    /// <summary>The engine label with the id of the engine.</summary>
+    /// <summary>The engine label that holds the engine ID.</summary>
     public const string EngineIdLabel = "swarm.ext.v1.engine-id";
 
-    /// <summary>The engine label with the names of the volumes, separated by spaces.</summary>
+    /// <summary>The engine label that holds the space-separated volume names.</summary>
     public const string Label = "swarm.ext.v1.volumes";
 
-    /// <summary>The engine label with NAME=IDENTITY for the same volumes. See <see cref="VolumeIdentity"/>.</summary>
+    /// <summary>The engine label that holds a NAME=IDENTITY pair for each volume. See <see cref="VolumeIdentity"/>.</summary>
     public const string IdentitiesLabel = "swarm.ext.v1.volume-identities";
 
     private const int MaxLength = 16 * 1024;
 
-    // No name of a volume can start with these characters.
+    // These markers are unambiguous because no volume name can start with them.
     private const string RemotePrefix = "~";
     private const string Incomplete = "...";
 
-    /// <summary>Creates the value of <see cref="Label"/>. It ends after 16 KiB.</summary>
-    /// <param name="volumes">Each volume, and whether its data is on the disk of the node.</param>
+    /// <summary>Formats the value of <see cref="Label"/>, truncating it at 16 KiB.</summary>
+    /// <param name="volumes">Each volume's name and whether its data is on the node's disk.</param>
     public static string Format(IEnumerable<(string Name, bool IsOnDisk)> volumes)
     {
         var text = new StringBuilder();
@@ -44,24 +44,26 @@ public static class EngineVolumes
         return text.ToString().TrimEnd();
     }
 
-    /// <summary>Creates the value of <see cref="IdentitiesLabel"/>. It ends after 16 KiB.</summary>
+    /// <summary>Formats the value of <see cref="IdentitiesLabel"/>, truncating it at 16 KiB.</summary>
     public static string FormatIdentities(IEnumerable<(string Name, string Identity)> volumes) =>
         Format(volumes.Select(static v => ($"{v.Name}={v.Identity}", true)));
 
-    /// <summary>Gets the identity of a volume of a node. Empty if the node has not reported it.</summary>
+    /// <summary>Gets a volume's identity, or an empty string if the node has not reported it.</summary>
     public static string GetIdentity(Node node, string volume) =>
         VolumeIdentity.Find(Find(node.Description, IdentitiesLabel)?.Split(' ') ?? [], volume);
 
-    /// <summary>Gets the id of the container engine of a node. Empty if it is unknown.</summary>
+    /// <summary>Gets a node's container engine ID, or an empty string if unknown.</summary>
     public static string GetEngineId(Node node) => Find(node.Description, EngineIdLabel) ?? "";
 
-    /// <summary>Gets the names of the volumes on the disk of a node.</summary>
+    /// <summary>Gets the names of the volumes stored on a node's disk.</summary>
     public static IEnumerable<string> GetNames(Node node) =>
         (Find(node.Description, Label) ?? "")
             .Split(' ', StringSplitOptions.RemoveEmptyEntries)
             .Where(static name => name != Incomplete && !name.StartsWith(RemotePrefix, StringComparison.Ordinal));
 
-    /// <summary>Gets whether a volume is on the disk of a node. Null if the node has not reported all its volumes.</summary>
+    /// <summary>
+    /// Gets whether a volume is on a node's disk, or null if that is unknown because the reported list is missing or truncated.
+    /// </summary>
     public static bool? Has(Node node, string volume)
     {
         if (Lists(node, volume))
@@ -72,7 +74,7 @@ public static class EngineVolumes
         return Find(node.Description, Label) is null || Lists(node, Incomplete) ? null : false;
     }
 
-    /// <summary>Gets whether a volume of a node keeps its data elsewhere, for example on an NFS server.</summary>
+    /// <summary>Gets whether a node's volume is backed by remote storage, such as NFS.</summary>
     public static bool IsRemote(Node node, string volume) => Lists(node, RemotePrefix + volume);
 
     /// <summary>Gets whether two versions of a node report the same engine and the same volumes.</summary>

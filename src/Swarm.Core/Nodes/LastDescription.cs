@@ -5,8 +5,8 @@ using Swarm.Api;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Keeps the last description of a node until each part of the node has described itself. Otherwise a node that starts while its container
-/// engine does not respond would seem to have no CPUs and no memory, and would lose its tasks. Thread-safe.
+/// Fills gaps in a node's description from the previous one until all of its components have reported. Otherwise, a node that starts while
+/// its container engine is unresponsive would appear to have no CPUs or memory and would lose its tasks. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LastDescription
@@ -14,10 +14,10 @@ public static class LastDescription
     // Capabilities must outlast an engine outage, or the tasks that require them would be evicted.
     internal const string CapabilityPrefix = "swarm.ext.v1.can.";
 
-    /// <summary>Gets whether the resources, the engine labels and the plugins of a node are known.</summary>
+    /// <summary>Gets whether a node's resources, engine labels and plugins are known.</summary>
     /// <param name="description">The description, or null.</param>
     /// <returns>
-    /// False if the node never described itself, or if its container engine did not respond yet. An engine always reports its version.
+    /// False if there is no description, or if a missing engine version shows that the container engine has not responded yet.
     /// </returns>
     public static bool IsComplete(this NodeDescription? description) =>
         description is { Engine: { } engine }
@@ -25,13 +25,10 @@ public static class LastDescription
                 || !engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.Docker })
             : description?.Resources is not null;
 
-    /// <summary>Adds what a part of the node reported earlier, and what the new description does not contain.</summary>
-    /// <param name="description">The new description. It is not changed.</param>
-    /// <param name="last">The last description. Null if there is none.</param>
-    /// <returns>
-    /// A new description. The runtimes, problems and programs of the node are only those of the new description, because the node always
-    /// knows them.
-    /// </returns>
+    /// <summary>Fills in missing values from the node's previous description.</summary>
+    /// <param name="description">The new description, which is not modified.</param>
+    /// <param name="last">The previous description, if any.</param>
+    /// <returns>A merged copy. Runtimes, problems and programs are never carried over, because the node can always report them.</returns>
     public static NodeDescription Complete(this NodeDescription description, NodeDescription? last)
     {
         ArgumentNullException.ThrowIfNull(description);

@@ -12,8 +12,8 @@ namespace Swarm.Core;
 [Experimental("SWARM001")]
 public sealed class MemoryBudget(long? memory)
 {
-    /// <summary>The engine label with <see cref="Memory"/>. A node has it only if its memory limits the space.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The engine label that holds <see cref="Memory"/>. A node sets it only when its memory limits the budget.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string Label = "swarm.ext.v1.memory";
 
@@ -21,29 +21,31 @@ public sealed class MemoryBudget(long? memory)
     private const long MinBytes = Mebibyte;
     private const long MaxBytes = 1280 * Mebibyte;
 
-    // A small resource needs up to 2.5 times its size in memory, and 3.5 times while a snapshot replaces the state of a follower. The log,
-    // the history of watches and indexes add to this, but they stop growing at about 1 GiB.
+    // A small resource takes up to 2.5 times its serialized size in memory, or 3.5 times while a follower installs a snapshot. The log,
+    // watch history and indexes add overhead that levels off at about 1 GiB.
     private const long SmallBaseMemory = 48 * Mebibyte;
     private const int SmallMemoryPerByte = 8;
     private const long LargeBaseMemory = 512 * Mebibyte;
     private const int LargeMemoryPerByte = 4;
 
-    /// <summary>Gets the memory that the budget is derived from, in bytes. Null if unknown.</summary>
+    /// <summary>Gets the memory that the budget is derived from, in bytes, or null if unknown.</summary>
     public long? Memory { get; } = memory;
 
     /// <summary>Gets the budget in serialized bytes, from 1 MiB to 1,280 MiB.</summary>
     public long Bytes => Memory is { } limit ? Math.Min(GetBytes(limit), MaxBytes) : MaxBytes;
 
-    /// <summary>Gets whether more memory would give more space.</summary>
+    /// <summary>Gets whether adding memory would increase the budget.</summary>
     public bool IsLimitedByMemory => Bytes < MaxBytes;
 
-    /// <summary>Gets the size of the largest backup that fits into the memory. A backup of a full budget does.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets the size of the largest backup that can be restored with this much memory. A backup of a fully used budget fits.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public long MaxRestoreBytes => Memory is { } limit ? GetBytes(limit) / 2 * 3 : long.MaxValue;
 
-    /// <summary>Gets the memory with which a backup of a size can be restored.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the memory required to restore a backup of the given size.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static long GetMemoryForRestore(long bytes)
     {
@@ -58,8 +60,8 @@ public sealed class MemoryBudget(long? memory)
         return new(managers.Min(ReadMemory));
     }
 
-    /// <summary>Gets the space that this process could give to a cluster.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the budget that this process's memory can support.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static MemoryBudget Of(IMailboxFactory process) => new(process.ReadUsage(includeThreads: false)?.MemoryLimit);
 

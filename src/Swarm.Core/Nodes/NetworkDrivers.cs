@@ -6,24 +6,24 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Reads and creates the list of network drivers that each node reports. A node can run the tasks of a network only if it lists the driver
-/// of the network. Thread-safe.
+/// Helpers for the network drivers that a node advertises. A node can run a task only if it has the drivers for the task's networks.
+/// Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NetworkDrivers
 {
-    /// <summary>The type of the plugins with which nodes list their network drivers. Docker Engines use the same type.</summary>
+    /// <summary>The plugin type for network drivers, as used by Docker Engine.</summary>
     public const string PluginType = "Network";
 
     /// <summary>
-    /// The engine label that says why a node does not have the driver <see cref="NetworkObjects.Overlay"/>, for example because its kernel
-    /// has no VXLAN. On a node with this driver, the label describes the current problems of its networks.
+    /// The engine label that explains why a node lacks the <see cref="NetworkObjects.Overlay"/> driver, such as missing VXLAN kernel
+    /// support. If the node has the driver, the label describes current network problems instead.
     /// </summary>
     public const string ProblemLabel = "swarm.ext.v1.networks-problem";
 
     /// <summary>Gets whether a node lists a network driver.</summary>
     /// <param name="driver">The name of the driver, for example <see cref="NetworkObjects.Overlay"/>.</param>
-    /// <returns>False also for a node that has not described itself yet.</returns>
+    /// <returns>False if the driver is not listed or the node has not reported a description yet.</returns>
     public static bool HasNetworkDriver(this Node node, string driver) =>
         node.Description?.Engine is { } engine && engine.HasNetworkDriver(driver);
 
@@ -32,7 +32,7 @@ public static class NetworkDrivers
     /// <returns>True if the driver is in the list.</returns>
     public static bool HasNetworkDriver(this EngineDescription engine, string driver)
     {
-        // This runs for each node and task, and an enumerator would allocate memory.
+        // Avoid allocating an enumerator, since this runs per node and task.
         for (int i = 0; i < engine.Plugins.Count; i++)
         {
             PluginDescription plugin = engine.Plugins[i];
@@ -45,6 +45,6 @@ public static class NetworkDrivers
         return false;
     }
 
-    /// <summary>Creates the entry for a driver in the description of a node.</summary>
+    /// <summary>Creates a driver's plugin entry for a node description.</summary>
     public static PluginDescription Describe(string driver) => new() { Type = PluginType, Name = driver };
 }

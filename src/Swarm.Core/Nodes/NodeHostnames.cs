@@ -6,28 +6,28 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Defines which host names the constraint <c>node.hostname</c> accepts. A node reports its host name itself. So a node that reports the name
-/// of another node would get the tasks and secrets of that node.
+/// Determines which host names the <c>node.hostname</c> constraint trusts. Host names are self-reported, so a node could otherwise claim
+/// another node's name and receive its tasks and secrets.
 /// </summary>
 /// <remarks>
-/// The managers write the <see cref="OwnerLabel"/>. An operator can confirm the name with the <see cref="ConfirmedLabel"/>, which nodes cannot
-/// change.
+/// Managers flag a duplicate name with <see cref="OwnerLabel"/>. An operator can override this with <see cref="ConfirmedLabel"/>, which
+/// nodes cannot change.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeHostnames
 {
-    /// <summary>The engine label of a node whose host name belongs to another node. It starts with the id of the other node.</summary>
+    /// <summary>The engine label that marks a host name as belonging to another node. Its value starts with that node's ID.</summary>
     public const string OwnerLabel = "swarm.ext.v1.hostname-owner";
 
-    /// <summary>The node label with which an operator confirms a host name. Its value is the host name.</summary>
+    /// <summary>The node label that an operator sets to the host name to confirm it.</summary>
     internal const string ConfirmedLabel = "swarm.ext.v1.hostname";
 
     /// <summary>Gets the host name that placement constraints use.</summary>
-    /// <returns>The name. Empty if the node has none, or if the name belongs to another node.</returns>
+    /// <returns>The host name, or an empty string if it is missing or belongs to another node.</returns>
     public static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
 
-    /// <summary>Gets why the constraint <c>node.hostname</c> does not accept the host name of a node.</summary>
-    /// <returns>The reason as a text for people. Empty if the constraint accepts the name.</returns>
+    /// <summary>Explains why the <c>node.hostname</c> constraint ignores a node's host name.</summary>
+    /// <returns>A human-readable reason, or an empty string if the name is accepted.</returns>
     public static string GetHostnameProblem(this Node node) =>
         GetOwner(node) is { Length: > 0 } owner
             ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "

@@ -5,34 +5,36 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Finds two programs that run with the identity of one node, for example on machines from the same disk image.</summary>
+/// <summary>Detects two processes running with the same node identity, for example on machines cloned from one disk image.</summary>
 /// <remarks>
-/// Each start of a program has its own <i>instance</i> id. A new instance always gets the session, because it is usually a restart. If the
-/// older instance takes the session back, both are running. Then the managers reject the newer one as a copy. A new instance
-/// that the volume plugins know as another machine is rejected at once: the managers would attach the volumes of the node to the wrong machine.
+/// A process gets a new <i>instance</i> ID each time it starts. A new instance is assumed to be a restart and takes over the session. If
+/// the older instance reclaims the session, both must be running, and managers reject the newer one as a copy. An instance that volume
+/// plugins identify as a different machine is rejected immediately, to avoid attaching the node's volumes to the wrong machine.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeInstances
 {
-    /// <summary>The engine label with the instance that has the session.</summary>
+    /// <summary>The engine label that identifies the instance holding the session.</summary>
     public const string Label = "swarm.ext.v1.instance";
 
-    /// <summary>The engine label with the instances that may still run, oldest first. The managers write it if there are several.</summary>
+    /// <summary>
+    /// The engine label listing the instances that may still be running, oldest first. Managers set it only when there is more than one.
+    /// </summary>
     internal const string OrderLabel = "swarm.ext.v1.instances";
 
-    /// <summary>The <see cref="SwarmException.Reason"/> with which a manager rejects a copy.</summary>
+    /// <summary>The <see cref="SwarmException.Reason"/> used when a manager rejects a copy.</summary>
     public const string CopyReason = "node-is-copy";
 
-    /// <summary>The error for a copy.</summary>
+    /// <summary>The error message used when a manager rejects a copy.</summary>
     public const string CopyMessage =
         "another machine runs with the identity of this node, so this state directory is a copy. Do not put it into disk images";
 
     private const int MaxInstances = 8;
 
-    /// <summary>Checks whether a description comes from a program that started while the program of the node was running.</summary>
+    /// <summary>Determines whether a description comes from a second process that started while the original was still running.</summary>
     public static bool IsCopy(Node stored, NodeDescription? sent)
     {
-        // A node is not READY for a moment when it opens a new session.
+        // Test for Down rather than Ready, because a node briefly leaves Ready when it opens a new session.
         if (stored.Status?.State != NodeStatus.Types.State.Down && IsOtherMachine(stored.Description, sent))
         {
             return true;
@@ -44,11 +46,11 @@ public static class NodeInstances
             && Array.IndexOf(order, Get(sent, Label)) > current;
     }
 
-    /// <summary>Checks whether an older instance has taken the session back with this change of a node.</summary>
+    /// <summary>Determines whether a node update shows an older instance reclaiming the session.</summary>
     public static bool HasFoundCopy(Node before, Node after) =>
         Get(before.Description, Label) != Get(after.Description, Label) && IsCopy(after, before.Description);
 
-    /// <summary>Sets the order of the instances in the description that a node sent.</summary>
+    /// <summary>Returns the reported description with an up-to-date instance order label.</summary>
     public static NodeDescription Complete(Node stored, NodeDescription next)
     {
         string[] order = AddToOrder(stored, Get(next, Label));
@@ -95,7 +97,7 @@ public static class NodeInstances
             return [.. order, instance];
         }
 
-        // The former program has ended. Its restart keeps its rank.
+        // The previous process has exited, so the restarted one takes its place in the order.
         string former = Get(stored.Description, Label);
         return [.. order.Select(id => id == former ? instance : id)];
     }

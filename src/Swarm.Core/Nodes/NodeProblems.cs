@@ -5,24 +5,24 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Defines how a node reports what does not work on it, for example because its disk is full.</summary>
+/// <summary>Defines how a node reports problems such as a full disk.</summary>
 /// <remarks>
-/// The reason is an engine label in the description of the node, because all managers keep these labels. The node removes the label when
-/// the problem is solved. The scheduler prefers nodes without <see cref="Label"/>. A problem of the networks has the label
-/// <see cref="NetworkDrivers.ProblemLabel"/>. It does not change where tasks run, because many tasks do not need the broken network.
+/// Problems are reported as engine labels, which all managers preserve, and the node removes them when it recovers. The scheduler prefers
+/// nodes without <see cref="Label"/>. Network problems use <see cref="NetworkDrivers.ProblemLabel"/> and do not affect placement, because
+/// many tasks do not need the failed network.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeProblems
 {
-    /// <summary>The engine label with the reason why the node cannot run new tasks now.</summary>
+    /// <summary>The engine label that explains why the node currently cannot run new tasks.</summary>
     public const string Label = "swarm.ext.v1.problem";
 
-    /// <summary>The engine label of a node whose container engine has a full disk. It gets no containers.</summary>
+    /// <summary>The engine label indicating that the container engine's disk is full. No containers are scheduled on such a node.</summary>
     public const string EngineFullLabel = "swarm.ext.v1.engine-full";
 
-    /// <summary>Gets what does not work on a node.</summary>
-    /// <param name="description">The description of the node, or null.</param>
-    /// <returns>The reason as a text for people. Empty if the node has reported no problem.</returns>
+    /// <summary>Gets the problem that a node has reported.</summary>
+    /// <param name="description">The node description, or null.</param>
+    /// <returns>A human-readable message, or an empty string if no problem was reported.</returns>
     public static string GetProblem(this NodeDescription? description)
     {
         if (description?.Engine is not { } engine)
@@ -35,7 +35,7 @@ public static class NodeProblems
             return reason;
         }
 
-        // On other nodes, this label only says why the node has no networks. Most of their users do not need any.
+        // Without the overlay driver, the label only explains why networking is unavailable, which most users of such nodes do not need.
         if (
             engine.Plugins.Contains(NetworkDrivers.Describe(NetworkObjects.Overlay))
             && engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out reason)

@@ -5,11 +5,11 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Defines how a node reports the version of its software. So users see which nodes they have not upgraded yet.</summary>
+/// <summary>Defines how a node reports its software version, so that users can see which nodes still need upgrading.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class NodeVersions
 {
-    /// <summary>The engine label with the version. All managers keep these labels.</summary>
+    /// <summary>The engine label that holds the version. All managers preserve engine labels.</summary>
     public const string Label = "swarm.ext.v1.node-version";
 
     /// <summary>The engine label that identifies a node's application build.</summary>

@@ -6,28 +6,30 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>A second cluster among the peers of this one. Immutable.</summary>
-/// <param name="Id">Its id.</param>
-/// <param name="Priority">Its priority, when it last responded.</param>
-/// <param name="Address">The peer that is one of its managers.</param>
-/// <param name="Wins">True if this cluster has stopped its work for it.</param>
-/// <remarks>The cluster stores this in a label. Each node gets a copy, so that its host learns it with its session.</remarks>
+/// <summary>Describes a second cluster discovered among this cluster's peers. Immutable.</summary>
+/// <param name="Id">The other cluster's ID.</param>
+/// <param name="Priority">The priority that it last reported.</param>
+/// <param name="Address">The peer address of one of its managers.</param>
+/// <param name="Wins">Whether the other cluster takes precedence, in which case this one has stopped.</param>
+/// <remarks>Stored in a cluster label and copied to every node, so that each host receives it through its session.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OtherCluster(string Id, long Priority, string Address, bool Wins)
 {
-    /// <summary>The label of the cluster and of its nodes.</summary>
+    /// <summary>The label that stores this record on the cluster and its nodes.</summary>
     public const string Label = "swarm.ext.v1.other-cluster";
 
-    /// <summary>The label of a cluster that an operator has preferred. Of two clusters, the one with the higher number works.</summary>
+    /// <summary>
+    /// The label set when an operator prefers a cluster. When two clusters meet, the one with the higher value keeps running.
+    /// </summary>
     public const string PriorityLabel = "swarm.ext.v1.cluster-priority";
 
-    /// <summary>The <see cref="SwarmException.Reason"/> with which a stopped cluster rejects a call.</summary>
+    /// <summary>The <see cref="SwarmException.Reason"/> used when a stopped cluster rejects a call.</summary>
     public const string StoppedReason = "cluster-stopped";
 
     private const string WinsWord = "wins";
     private const string LosesWord = "loses";
 
-    /// <summary>Gets what has happened, and what to do.</summary>
+    /// <summary>Gets a message that explains the conflict and how to resolve it.</summary>
     public string Problem =>
         Wins
             ? $"this cluster has stopped its work, because it has found the {(Priority > 0 ? "preferred" : "older")} cluster {Id} "
@@ -36,7 +38,7 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
             : $"the peer {Address} belongs to a second cluster, {Id}, which must stop its work. This cluster continues. "
                 + "Restore a backup of the second cluster into this one, and start its hosts with empty state directories";
 
-    /// <summary>Reads the label. Null if it is missing or not valid.</summary>
+    /// <summary>Parses the label, returning null if it is missing or invalid.</summary>
     public static OtherCluster? Find(Annotations? annotations) =>
         LabelValues.Find(annotations, Label)?.Split(' ') is [var result, var id, var priority, var address]
         && result is WinsWord or LosesWord
@@ -44,20 +46,20 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
             ? new OtherCluster(id, ParsePriority(priority), ForeignText.Clean(address), result == WinsWord)
             : null;
 
-    /// <summary>Gets whether the cluster of a node has stopped its work.</summary>
+    /// <summary>Gets whether a node's cluster has stopped in favor of another cluster.</summary>
     public static bool Stops(Node node) => Find(node.Spec?.Annotations) is { Wins: true };
 
-    /// <summary>Gets the priority of a cluster. 0 if no operator has preferred it.</summary>
+    /// <summary>Gets a cluster's priority, which is 0 unless an operator has marked it as preferred.</summary>
     public static long GetPriority(Annotations? annotations) => ParsePriority(LabelValues.Find(annotations, PriorityLabel));
 
-    /// <summary>Gives a cluster a higher priority than each cluster that it knows, and than each that was preferred before this time.</summary>
+    /// <summary>Raises a cluster's priority above that of any known or previously preferred cluster.</summary>
     public static void Prefer(Annotations annotations, DateTimeOffset now)
     {
         long known = Math.Max(GetPriority(annotations), Find(annotations)?.Priority ?? 0);
         annotations.Labels[PriorityLabel] = Math.Max(known + 1, now.ToUnixTimeSeconds()).ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Creates a copy of labels with another value. Null removes the label.</summary>
+    /// <summary>Returns a copy of the annotations with the label set, or removed if the value is null.</summary>
     public static Annotations With(Annotations? annotations, OtherCluster? other)
     {
         Annotations copy = annotations?.Clone() ?? new Annotations();

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-// How often nodes report, and when they count as down.
+// Defaults for heartbeats and failure detection.
 public static partial class SwarmDefaults
 {
-    /// <summary>The time between two heartbeats of a worker.</summary>
+    /// <summary>The interval between worker heartbeats.</summary>
     public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(5);
 
-    /// <summary>The number of missed heartbeats after which a node counts as down.</summary>
+    /// <summary>The number of missed heartbeats after which a node is considered down.</summary>
     public const int HeartbeatGraceMultiplier = 3;
 }

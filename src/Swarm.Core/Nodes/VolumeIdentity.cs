@@ -5,23 +5,26 @@ using System.Text;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Tells a local volume from a later one with the same name. An identity is a short text, and empty if it is unknown. Pure functions.</summary>
+/// <summary>
+/// Pure functions for distinguishing a local volume from one re-created under the same name. An identity is a short string, or empty if
+/// unknown.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class VolumeIdentity
 {
-    /// <summary>The label of a volume that a task has created. Its value is the id of this task.</summary>
+    /// <summary>The volume label that holds the ID of the task that created the volume.</summary>
     public const string Label = "swarm.ext.v1.created-by";
 
-    /// <summary>The identity of a volume without the label, on an engine that does not keep the time of its creation.</summary>
+    /// <summary>The identity of an unlabeled volume on an engine that does not record creation times.</summary>
     public const string Foreign = "-";
 
     private const char LabelKind = 'l';
     private const int MaxLength = 16;
 
-    /// <summary>Gets the identity of a volume with the label.</summary>
+    /// <summary>Derives a volume's identity from its label value.</summary>
     public static string FromLabel(string value) => LabelKind + Hash(value);
 
-    /// <summary>Gets the identity of a volume that another program has created.</summary>
+    /// <summary>Derives the identity of an externally created volume from its creation time.</summary>
     public static string FromCreation(string time) => "t" + Hash(time);
 
     /// <summary>Gets whether two identities prove that the volumes are not the same.</summary>
@@ -32,7 +35,7 @@ public static class VolumeIdentity
             return false;
         }
 
-        // A newer engine knows the time of the same volume.
+        // An upgraded engine may start reporting a creation time for the same volume, so only a label proves a difference.
         return first == Foreign || second == Foreign ? first[0] == LabelKind || second[0] == LabelKind : first != second;
     }
 

@@ -45,10 +45,10 @@ public static class NodeCapabilities
     /// <summary>Gets the engine label that a node sets to <c>true</c> to advertise a capability.</summary>
     public static string Label(string name) => LabelPrefix + name;
 
-    /// <summary>Gets the capability of a node that has and allows a container runtime.</summary>
+    /// <summary>Gets the capability that indicates a container runtime is installed and allowed.</summary>
     public static string Runtime(string runtime) => RuntimePrefix + Encode(runtime);
 
-    /// <summary>Gets the capability of a node that shares a device.</summary>
+    /// <summary>Gets the capability that indicates a device is shared.</summary>
     public static string Device(string path) => DevicePrefix + Encode(path.TrimStart('/'));
 
     /// <summary>Adds the constraint for a capability, unless the task already has it.</summary>

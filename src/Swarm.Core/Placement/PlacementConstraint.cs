@@ -4,19 +4,19 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The parts of a placement constraint: KEY==VALUE or KEY!=VALUE. Immutable.</summary>
+/// <summary>A parsed placement constraint: KEY==VALUE or KEY!=VALUE. Immutable.</summary>
 /// <param name="Key">The key, as written by the user.</param>
-/// <param name="IsEqual">True for <c>==</c>. False for <c>!=</c>.</param>
+/// <param name="IsEqual">True for <c>==</c>; false for <c>!=</c>.</param>
 /// <param name="Value">The value, as written by the user.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
 {
     private const string ValuePunctuation = ":-_.*()?+[]\\^$|/";
 
-    /// <summary>Parses a constraint. Does not check whether a node has an attribute with this key.</summary>
-    /// <param name="text">The text. Spaces around the key, the operator and the value are ignored.</param>
-    /// <param name="error">The error, in one line.</param>
-    /// <returns>False if the text is not a constraint.</returns>
+    /// <summary>Parses a constraint without checking that its key names a node attribute.</summary>
+    /// <param name="text">The expression. Whitespace around the key, operator and value is ignored.</param>
+    /// <param name="error">A single-line error message if parsing fails.</param>
+    /// <returns>True if the expression is valid.</returns>
     public static bool TryParse(
         string text,
         [NotNullWhen(true)] out PlacementConstraint? constraint,

@@ -6,36 +6,36 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The labels of a service that control its placement. Thread-safe.</summary>
+/// <summary>Service labels that control task placement. Thread-safe.</summary>
 /// <remarks>
-/// SwarmKit's API has no fields for these settings. Managers that do not know the labels keep them. A change applies to new tasks.
+/// SwarmKit's API has no fields for these settings, but managers preserve labels they do not recognize. Changes affect only new tasks.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementLabels
 {
     /// <summary>
-    /// The label with the strategy: <c>spread</c> (default) distributes the tasks over the nodes, <c>binpack</c> fills a node before it
-    /// uses the next.
+    /// The label that selects the strategy: <c>spread</c> (the default) distributes tasks across nodes, and <c>binpack</c> fills one node
+    /// before using the next.
     /// </summary>
     public const string Strategy = "swarm.ext.v1.placement-strategy";
 
     /// <summary>
-    /// The label with the priority: a whole number from -1,000 to 1,000, default 0. If several services wait for nodes, the service with
-    /// the highest priority is first.
+    /// The label that sets the scheduling priority, an integer from -1,000 to 1,000. The default is 0. When several services are pending,
+    /// the one with the highest priority is placed first.
     /// </summary>
     public const string Priority = "swarm.ext.v1.placement-priority";
 
-    /// <summary>The strategy that distributes the tasks over the nodes.</summary>
+    /// <summary>The strategy that distributes tasks across nodes.</summary>
     public const string Spread = "spread";
 
-    /// <summary>The strategy that fills a node before it uses the next.</summary>
+    /// <summary>The strategy that fills one node before using the next.</summary>
     public const string BinPack = "binpack";
 
     private const int MaxPriority = 1_000;
 
-    /// <summary>Validates the labels of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message contains the valid values.</exception>
+    /// <summary>Validates a service's placement labels.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <exception cref="SwarmException">InvalidArgument: a label is invalid. The message lists the allowed values.</exception>
     internal static void Validate(Annotations? annotations)
     {
         string strategy = LabelValues.Find(annotations, Strategy) ?? Spread;
@@ -47,11 +47,11 @@ public static class PlacementLabels
         );
     }
 
-    /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
-    /// <returns>False also for an unknown strategy. It is possible if a manager that does not know the labels created the service.</returns>
+    /// <summary>Gets whether a task's service uses the <see cref="BinPack"/> strategy.</summary>
+    /// <returns>False for any other strategy, including an unknown one accepted by a manager that does not validate these labels.</returns>
     public static bool IsBinPacked(ClusterTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
 
-    /// <summary>Gets the priority of the service of a task.</summary>
+    /// <summary>Gets the priority of a task's service.</summary>
     /// <returns>The priority; 0 if the label is missing or invalid.</returns>
     public static int GetPriority(ClusterTask task) =>
         LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;

@@ -19,7 +19,10 @@ public static class ReservedNodes
     public static string Of(Node node) =>
         LabelValues.Find(node.Spec?.Annotations, Label) ?? node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
-    /// <summary>Gets whether a node is closed to a task that asks for no reservation. Constraints compare the names.</summary>
+    /// <summary>
+    /// Gets whether a reserved node excludes a task because it requests no reservation. Reservation names are matched separately, by
+    /// constraints.
+    /// </summary>
     public static bool Excludes(Node node, TaskSpec? task) =>
         Of(node).Length > 0
         && task?.Attachment is null

@@ -5,42 +5,42 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The labels for moves of running tasks to other nodes. Thread-safe.</summary>
-/// <remarks>SwarmKit's API has no fields for them. Managers that do not know the labels keep them.</remarks>
+/// <summary>Labels that control rebalancing, which moves running tasks between nodes. Thread-safe.</summary>
+/// <remarks>SwarmKit's API has no fields for these settings, but managers preserve labels they do not recognize.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RebalanceLabels
 {
     /// <summary>
-    /// The label of a service that decides whether its tasks may move: <see cref="Never"/> or <see cref="Always"/>. Without the label, they
-    /// move only if they use no files of their nodes.
+    /// The service label that controls whether tasks may be moved: <see cref="Never"/> or <see cref="Always"/>. By default, only tasks that
+    /// use no node-local files are moved.
     /// </summary>
     public const string Service = "swarm.ext.v1.rebalance";
 
-    /// <summary>The tasks never move. Use it if two tasks of a slot must not run at the same time.</summary>
+    /// <summary>Tasks are never moved. Use this value when two tasks in the same slot must not overlap.</summary>
     public const string Never = "never";
 
-    /// <summary>The tasks can move, also if they use files or volumes of their nodes.</summary>
+    /// <summary>Tasks may be moved even if they use node-local files or volumes.</summary>
     public const string Always = "always";
 
-    /// <summary>The label of a task that replaces a running task on another node. Its value is the id of the other task.</summary>
+    /// <summary>The label on a replacement task that holds the ID of the running task it replaces on another node.</summary>
     public const string Replaces = "swarm.ext.v1.replaces";
 
-    /// <summary>The engine label of a node whose work does not move by itself. Its value is <see cref="Never"/>.</summary>
+    /// <summary>The engine label that a node sets to <see cref="Never"/> to opt out of automatic rebalancing.</summary>
     public const string Engine = "swarm.ext.v1.rebalance";
 
-    /// <summary>Gets the value of the label of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <returns>The value. Null if the service does not have the label.</returns>
+    /// <summary>Gets a service's rebalancing setting.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <returns>The label value, or null if it is not set.</returns>
     public static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
 
-    /// <summary>Gets the id of the running task that a task replaces.</summary>
-    /// <returns>The id. Empty for an ordinary task.</returns>
+    /// <summary>Gets the ID of the running task that a task replaces.</summary>
+    /// <returns>The ID, or an empty string if the task is not a replacement.</returns>
     public static string GetReplaced(ClusterTask task) =>
         task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";
 
-    /// <summary>Validates the label of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
+    /// <summary>Validates a service's rebalancing label.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the label is invalid. The message lists the allowed values.</exception>
     internal static void Validate(Annotations? annotations)
     {
         if (Get(annotations) is { } value and not (Never or Always))

@@ -8,30 +8,32 @@ using Swarm.Api;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Remembers the number of replicas and the settings of scaling that the last deployment of a stack or a program requested. A deployment that
-/// repeats them changes neither. Pure functions.
+/// Pure functions that track the replica count and autoscaling settings last deployed by a stack or application. Redeploying the same
+/// values leaves the current count and settings untouched.
 /// </summary>
 /// <remarks>
-/// A service gets <see cref="Label"/> with its first range, so other services do not change. A client that reads, changes and writes a spec
-/// sends the label back. A spec from a file or a program does not have it.
+/// <see cref="Label"/> is added when a service first gets a replica range, so other services are unaffected. A read-modify-write client
+/// sends the label back, whereas a spec from a file or application lacks it.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DeployedReplicas
 {
-    /// <summary>The label that identifies the last request. If this request is not known, it has all candidates, separated by spaces.</summary>
+    /// <summary>
+    /// The label that identifies the last deployed values. If those are unknown, it lists all candidates, separated by spaces.
+    /// </summary>
     internal const string Label = "swarm.ext.v1.deployed-replicas";
 
-    /// <summary>The label of a service that a program has declared.</summary>
+    /// <summary>The label that marks a service declared by an application.</summary>
     public const string DeclarationLabel = "swarm.ext.v1.declaration";
 
-    /// <summary>The label of a declared service with the start time of the application that wrote it.</summary>
+    /// <summary>The label that records the start time of the application that declared the service.</summary>
     public const string DeclarationStartLabel = "swarm.ext.v1.declaration-start";
 
     private const string SettingPrefix = "swarm.scale.";
 
     /// <summary>Gets the spec to store for a deployment.</summary>
-    /// <param name="requested">The spec of a file or a program. It does not change.</param>
-    /// <param name="stored">The current spec. Null for a new service.</param>
+    /// <param name="requested">The spec from a file or application. It is not modified.</param>
+    /// <param name="stored">The current spec, or null for a new service.</param>
     public static ServiceSpec Deploy(ServiceSpec requested, ServiceSpec? stored)
     {
         if (!NeedsLabel(requested))
@@ -56,10 +58,10 @@ public static class DeployedReplicas
         return kept;
     }
 
-    /// <summary>Gets the spec to store for an update that can come from a deployment or from a person.</summary>
-    /// <param name="requested">The spec of the update. It does not change.</param>
+    /// <summary>Gets the spec to store for an update, which may be a deployment or a manual change.</summary>
+    /// <param name="requested">The requested spec, which is not modified.</param>
     /// <param name="stored">The current spec.</param>
-    /// <param name="getHistory">Gets the earlier specs of the service.</param>
+    /// <param name="getHistory">Returns the service's previous specs.</param>
     public static ServiceSpec Update(ServiceSpec requested, ServiceSpec stored, Func<IEnumerable<ServiceSpec?>> getHistory)
     {
         if (
@@ -71,12 +73,13 @@ public static class DeployedReplicas
             return Deploy(requested, stored);
         }
 
-        // A person has set the first range: deployments have called Deploy before. People can also have changed the number of the file.
+        // The first range was set manually, since a deployment would already have gone through Deploy. The replica count may have been
+        // changed manually too, so any earlier spec could be the deployed one.
         IEnumerable<ServiceSpec> earlier = getHistory().OfType<ServiceSpec>().Append(stored).Where(static s => s.Replicated is not null);
         return WithLabel(requested, string.Join(' ', earlier.Select(Identify).Distinct()));
     }
 
-    /// <summary>Gets whether the last deployment of a service had settings for scaling.</summary>
+    /// <summary>Gets whether a service's last deployment included autoscaling settings.</summary>
     public static bool HasRequestedScaling(ServiceSpec stored) =>
         LabelValues.Find(stored.Annotations, Label)?.Contains('-', StringComparison.Ordinal) == true;
 

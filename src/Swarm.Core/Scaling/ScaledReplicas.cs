@@ -5,24 +5,24 @@ using Swarm.Api;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Separates what a user requests from the number of replicas that scaling chose. Pure functions.</summary>
+/// <summary>Pure functions that distinguish a user-specified replica count from one chosen by the autoscaler.</summary>
 /// <remarks>
-/// The stored spec contains the chosen number, so all clients and SwarmKit managers see it. <see cref="ChosenLabel"/> repeats the number. A client
-/// that reads, changes and writes a spec sends this label back. If the numbers then differ, a person has entered a number. A spec from a file
-/// or a program does not have the label. Its range applies, and its number is only the start of a new service.
+/// The autoscaler's count is stored in the spec, where all clients and SwarmKit managers can see it, and mirrored in
+/// <see cref="ChosenLabel"/>. A read-modify-write client sends the label back, so a mismatch means that the user set the count manually. A
+/// spec from a file or application lacks the label; its range applies, and its count is used only when creating the service.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ScaledReplicas
 {
-    /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
+    /// <summary>The label that enables autoscaling within a replica range, such as "2..20".</summary>
     internal const string RangeLabel = "swarm.scale.replicas";
 
-    /// <summary>The label in which the managers repeat the number that scaling chose.</summary>
+    /// <summary>The label in which managers record the autoscaler's replica count.</summary>
     public const string ChosenLabel = "swarm.ext.v1.scaled-to";
 
     private const int MaxReplicas = 1_000_000;
 
-    /// <summary>Parses the numbers of a range. Null if the text has another form. The minimum can be above the maximum.</summary>
+    /// <summary>Parses a range, returning null if it is malformed. Does not check that the bounds are in order.</summary>
     internal static (int Min, int Max)? ParseRange(string? text) =>
         text?.Split("..") is [var first, var second]
         && LabelValues.ParseNumber(first, MaxReplicas) is { } min
@@ -30,15 +30,15 @@ public static class ScaledReplicas
             ? (min, max)
             : null;
 
-    /// <summary>Gets the range of a service. Null if the service does not scale by itself.</summary>
+    /// <summary>Gets a service's replica range, or null if it is not autoscaled.</summary>
     public static (int Min, int Max)? FindRange(ServiceSpec? spec) =>
         spec?.Replicated is not null && ParseRange(LabelValues.Find(spec.Annotations, RangeLabel)) is { } range && range.Min <= range.Max
             ? range
             : null;
 
-    /// <summary>Gets the spec to store for a request. A service that scales keeps its number of replicas, within the new range.</summary>
-    /// <param name="requested">The spec of a user, or an earlier spec. It does not change.</param>
-    /// <param name="stored">The current spec. Null for a new service.</param>
+    /// <summary>Gets the spec to store for a request. An autoscaled service keeps its replica count, clamped to the new range.</summary>
+    /// <param name="requested">A user-supplied or previous spec. It is not modified.</param>
+    /// <param name="stored">The current spec, or null for a new service.</param>
     public static ServiceSpec Resolve(ServiceSpec requested, ServiceSpec? stored)
     {
         string? chosen = LabelValues.Find(requested.Annotations, ChosenLabel);
@@ -55,7 +55,7 @@ public static class ScaledReplicas
             : WithChosen(requested, Math.Clamp(current, (ulong)range.Min, (ulong)range.Max));
     }
 
-    /// <summary>Creates a copy of a spec with the number that scaling chose.</summary>
+    /// <summary>Returns a copy of a spec with the autoscaler's replica count.</summary>
     public static ServiceSpec WithChosen(ServiceSpec spec, ulong replicas)
     {
         ServiceSpec copy = Without(spec, ChosenLabel);
@@ -64,7 +64,7 @@ public static class ScaledReplicas
         return copy;
     }
 
-    /// <summary>Gets a spec without the number that scaling chose: it has the minimum instead. So a decision does not change the result.</summary>
+    /// <summary>Returns a spec with the replica count reset to the range minimum, making it independent of autoscaling decisions.</summary>
     internal static ServiceSpec? WithoutChosen(ServiceSpec? spec)
     {
         if (FindRange(spec) is not { } range)

@@ -7,28 +7,30 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads what scaling has done. The managers store one resource for each service that has scaled or had a problem. Thread-safe.</summary>
+/// <summary>
+/// Reads autoscaling history. Managers store one resource for each service that has been scaled or had a scaling problem. Thread-safe.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ScalingRecords
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.scaling";
 
-    /// <summary>The maximum number of decisions in a resource.</summary>
+    /// <summary>The maximum number of scaling decisions kept per service.</summary>
     public const int MaxDecisions = 50;
 
-    /// <summary>Gets the name of the resource of a service.</summary>
+    /// <summary>Gets the resource name for a service.</summary>
     public static string GetName(string serviceId) => $"{Kind}.{serviceId}";
 
-    /// <summary>Gets the id of the service that a resource belongs to. Null for resources of other kinds.</summary>
+    /// <summary>Gets the ID of the service that a resource belongs to, or null for other resource kinds.</summary>
     public static string? GetServiceId(Resource resource) =>
         resource.Kind == Kind && resource.Annotations?.Name is { } name && name.StartsWith(Kind + ".", StringComparison.Ordinal)
             ? name[(Kind.Length + 1)..]
             : null;
 
-    /// <summary>Gets the content of a resource.</summary>
+    /// <summary>Reads the scaling status from a resource.</summary>
     /// <param name="resource">The resource, or null.</param>
-    /// <returns>A new object. It is empty if there is no such content.</returns>
+    /// <returns>A new status object, which is empty if the payload is missing or invalid.</returns>
     public static ScalingStatus Read(Resource? resource)
     {
         try

@@ -4,12 +4,12 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>A source cannot count its clients. The clients that wait still start their services.</summary>
-/// <param name="waiting">The ids of the services for which a client waits.</param>
-/// <param name="cause">The reason why the numbers are not known.</param>
+/// <summary>Thrown when a traffic source cannot count its clients. Services with waiting clients are still started.</summary>
+/// <param name="waiting">The IDs of the services that have waiting clients.</param>
+/// <param name="cause">The error that prevented counting.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class UncountedClientsException(IReadOnlyCollection<string> waiting, Exception cause) : IOException(cause.Message, cause)
 {
-    /// <summary>Gets the ids of the services for which a client waits.</summary>
+    /// <summary>Gets the IDs of the services that have waiting clients.</summary>
     public IReadOnlyCollection<string> Waiting => waiting;
 }

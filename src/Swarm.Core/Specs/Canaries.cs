@@ -6,43 +6,52 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads the settings and the state of canaries: the first tasks of an update, after which it waits. Pure functions.</summary>
-/// <remarks>The settings are labels. The state is UPDATING with a <see cref="StatusReason"/>, so each leader knows it.</remarks>
+/// <summary>Pure functions for canary updates, which replace a few tasks and then wait for promotion.</summary>
+/// <remarks>
+/// Settings are stored as labels. Progress is stored as the UPDATING state plus a <see cref="StatusReason"/>, so it survives leader
+/// changes.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Canaries
 {
-    /// <summary>The label with the number of canaries. 0 means none.</summary>
+    /// <summary>The label that sets the number of canaries. 0 disables them.</summary>
     internal const string Label = "swarm.update.canary";
 
-    /// <summary>The label with the time without failures after which the update continues. <c>0s</c> means never.</summary>
+    /// <summary>
+    /// The label that sets how long canaries must run without failing to be promoted. <c>0s</c> disables automatic promotion.
+    /// </summary>
     internal const string PromoteAfterLabel = "swarm.update.promote-after";
 
     private const int MaxCount = 1_000_000;
 
     private static readonly TimeSpan MaxPromoteAfter = TimeSpan.FromDays(30);
 
-    /// <summary>Gets the number of canaries that each update of a service has.</summary>
+    /// <summary>Gets the number of canaries per update.</summary>
     public static int GetCount(ServiceSpec? spec) =>
         LabelValues.Find(spec?.Annotations, Label) is { } text ? LabelValues.ParseNumber(text, MaxCount) ?? 0 : 0;
 
-    /// <summary>Gets whether the update of a service continues after its canaries.</summary>
+    /// <summary>Gets whether a service's canaries have been promoted.</summary>
     public static bool ArePromoted(Service service) => service.UpdateStatus.GetReason() == StatusReason.CanariesPromoted;
 
-    /// <summary>Gets whether the spec of a service is not proven: its canaries are active, or its update with canaries has failed.</summary>
+    /// <summary>Gets whether a service's canaries are still being evaluated or its canary update has failed.</summary>
     public static bool AreActiveOrFailed(Service service) =>
         service.HasActiveCanaries() || (service.UpdateStatus?.State == State.Paused && GetCount(service.Spec) > 0);
 
-    /// <summary>Gets whether the tasks of one spec can stay for another spec, on any node. Such a change needs no canaries.</summary>
+    /// <summary>Gets whether switching between two specs leaves all existing tasks valid, in which case no canaries are needed.</summary>
     public static bool HasSameTasks(this ServiceSpec spec, ServiceSpec other) =>
         SpecForm.HasSameWork(SpecForm.WithoutPullOptions(spec.Task), SpecForm.WithoutPullOptions(other.Task))
         && (spec.Task?.Placement ?? new()).Equals(other.Task?.Placement ?? new())
         && (spec.Endpoint ?? new()).Equals(other.Endpoint ?? new())
         && GatewayPort.Of(spec) == GatewayPort.Of(other);
 
-    /// <summary>Checks the spec that a user requests. Managers call this, and so does a deployment before its first change.</summary>
+    /// <summary>
+    /// Checks a requested spec against the canary rules. Called by managers, and by deployments before they change anything.
+    /// </summary>
     /// <param name="spec">The requested spec.</param>
-    /// <param name="stored">The service. Null if it is new.</param>
-    /// <exception cref="SwarmException">The spec has more canaries than replicas, or other canaries are not promoted yet.</exception>
+    /// <param name="stored">The existing service, or null for a new one.</param>
+    /// <exception cref="SwarmException">
+    /// The spec has more canaries than replicas, or an earlier update's canaries have not been promoted.
+    /// </exception>
     public static void Check(ServiceSpec spec, Service? stored)
     {
         string name = spec.Annotations.Name;

@@ -3,19 +3,19 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The ways in which a running task leaves a node that is drained.</summary>
+/// <summary>Specifies how a running task is moved off a draining node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DrainOrder
 {
-    /// <summary>The replacement starts on another node. The task stops when the replacement is ready.</summary>
+    /// <summary>The replacement starts on another node, and the task stops once the replacement is ready.</summary>
     StartFirst,
 
-    /// <summary>Another node prepares the replacement. Then the task stops, and then the replacement starts.</summary>
+    /// <summary>The replacement is prepared on another node but starts only after the task stops.</summary>
     StopFirst,
 
     /// <summary>
-    /// The task stops after the other tasks have moved. It stays with its data, belongs to a global service or a batch job, or never
-    /// restarts.
+    /// The task stops after the others have moved. Applies to tasks that are pinned to their data, belong to a global service or batch job,
+    /// or never restart.
     /// </summary>
     StopLast,
 }

@@ -5,13 +5,15 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Decides how a task leaves a drained node. The leader and the plans that users read share this rule. Pure.</summary>
+/// <summary>
+/// Decides how a task is moved off a draining node. This pure logic is shared by the leader and the plans shown to users.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DrainRules
 {
-    /// <summary>Gets how a running task leaves its node.</summary>
-    /// <param name="service">The current spec of the service. Null if the task has no service.</param>
-    /// <param name="node">The node of the task.</param>
+    /// <summary>Gets the drain order for a running task.</summary>
+    /// <param name="service">The current service spec, or null for a standalone task.</param>
+    /// <param name="node">The node that the task is running on.</param>
     public static DrainOrder GetOrder(ServiceSpec? service, ClusterTask task, Node node)
     {
         if (service?.Replicated is null || LocalVolumes.GetBinding(service, task, node).Count > 0)

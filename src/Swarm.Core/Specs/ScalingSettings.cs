@@ -5,46 +5,46 @@ using Swarm.Api;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The settings of a service that scales by itself. They are labels of the service. Immutable.</summary>
+/// <summary>A service's autoscaling settings, which are stored as service labels. Immutable.</summary>
 /// <param name="Min">The minimum number of replicas.</param>
 /// <param name="Max">The maximum number of replicas, at least 1.</param>
-/// <param name="Targets">What the service scales on. At least one.</param>
-/// <param name="Window">The stabilisation window: the service keeps the highest number that it needed in this time.</param>
-/// <param name="MetricsEndpoint">The address of the page with the metrics. Empty if the applications supply them.</param>
+/// <param name="Targets">One or more targets to scale on.</param>
+/// <param name="Window">The stabilization window. The service keeps the highest replica count it needed during this period.</param>
+/// <param name="MetricsEndpoint">The metrics endpoint to scrape, or empty if the application supplies the metrics.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsEndpoint)
 {
-    /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
+    /// <summary>The label that enables autoscaling within a replica range, such as "2..20".</summary>
     internal const string ReplicasLabel = ScaledReplicas.RangeLabel;
 
-    /// <summary>The label with the targets, such as "cpu=70%,connections=100,metric=queue:50". Default: "cpu=80%".</summary>
+    /// <summary>The label that sets the targets, such as "cpu=70%,connections=100,metric=queue:50". The default is "cpu=80%".</summary>
     public const string OnLabel = "swarm.scale.on";
 
-    /// <summary>The label with the stabilisation window, such as "30s". Default: 5 minutes.</summary>
+    /// <summary>The label that sets the stabilization window, such as "30s". The default is 5 minutes.</summary>
     internal const string WindowLabel = "swarm.scale.window";
 
-    /// <summary>The label with the address of a page in Prometheus's format.</summary>
+    /// <summary>The label that sets the address of a Prometheus metrics endpoint.</summary>
     internal const string EndpointLabel = "swarm.scale.metrics-page";
 
     private const int MaxTargets = 8;
     private const string LabelPrefix = "swarm.scale.";
     private const string GatewayLabelPrefix = "swarm.gateway.";
 
-    /// <summary>Gets whether the nodes must count the connections to the service.</summary>
+    /// <summary>Gets whether nodes must count connections to the service.</summary>
     public bool CountsConnections => Min == 0 || Targets.Any(static t => t.Source == ScalingTarget.Connections);
 
-    /// <summary>Gets whether each task has its own metrics endpoint. Otherwise a metric is the total of the service.</summary>
+    /// <summary>Gets whether each task has its own metrics endpoint. If not, metrics are service-wide totals.</summary>
     public bool HasEndpointInTasks => IsEndpointInTasks(MetricsEndpoint);
 
-    /// <summary>Gets whether an address means a page of each task, such as ":9090/metrics" or "/metrics".</summary>
+    /// <summary>Gets whether an address refers to a per-task endpoint, such as ":9090/metrics" or "/metrics".</summary>
     public static bool IsEndpointInTasks(string address) => address is [':' or '/', ..];
 
-    /// <summary>Gets whether gateways send clients to a service.</summary>
+    /// <summary>Gets whether a service is published through a gateway.</summary>
     public static bool HasGateway(ServiceSpec spec) =>
         spec.Annotations.Labels.Keys.Any(static label => label.StartsWith(GatewayLabelPrefix, StringComparison.Ordinal));
 
-    /// <summary>Gets the settings of a service.</summary>
-    /// <returns>The settings. Null if the service does not scale, or if a SwarmKit manager has accepted invalid labels.</returns>
+    /// <summary>Gets a service's autoscaling settings.</summary>
+    /// <returns>The settings, or null if autoscaling is off or the labels are invalid, which a SwarmKit manager would allow.</returns>
     public static ScalingSettings? Find(ServiceSpec? spec)
     {
         try
@@ -57,9 +57,9 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         }
     }
 
-    /// <summary>Gets and validates the settings of a service.</summary>
-    /// <returns>The settings. Null if the service does not scale.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message says what to use.</exception>
+    /// <summary>Parses and validates a service's autoscaling settings.</summary>
+    /// <returns>The settings, or null if autoscaling is off.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: a label is invalid. The message describes the allowed values.</exception>
     internal static ScalingSettings? Parse(ServiceSpec spec)
     {
         IReadOnlyList<ScalingTarget> targets = ParseTargets(LabelValues.Find(spec.Annotations, OnLabel) ?? "cpu=80%");
@@ -78,9 +78,9 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, EndpointLabel) ?? "");
     }
 
-    /// <summary>Validates the labels of a service, and checks that the service can scale with them.</summary>
-    /// <param name="isOverlay">Gets whether a network of the spec is an overlay network. Null if the networks are not known.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the message says what to change.</exception>
+    /// <summary>Validates the autoscaling labels and checks that the rest of the spec supports them.</summary>
+    /// <param name="isOverlay">Tests whether a network is an overlay network. Pass null if the networks are unknown.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the settings are invalid. The message explains how to fix them.</exception>
     public static void Validate(ServiceSpec spec, Func<string, bool>? isOverlay = null)
     {
         if (Parse(spec) is not { } settings)
@@ -99,7 +99,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
             "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m"
         );
 
-        // Otherwise the service would stop while it has clients, or would never start again.
+        // Reject configurations in which the service could stop while it has clients, or never wake up again.
         bool hasAddress =
             spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr
             && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Any(n => isOverlay?.Invoke(n.Target) != false) == true);
@@ -136,7 +136,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     }
 
     /// <summary>Rejects misspelled labels. Only new and changed labels are checked, because SwarmKit accepts all labels.</summary>
-    /// <exception cref="SwarmException">InvalidArgument: the message lists the labels.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: a label is unknown. The message lists the valid ones.</exception>
     public static void RequireKnownLabels(ServiceSpec spec, ServiceSpec? stored)
     {
         foreach ((string name, string value) in spec.Annotations.Labels)
@@ -164,7 +164,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
 
     private static ScalingTarget[] ParseTargets(string text)
     {
-        // The commas between the labels of a metric do not end a target.
+        // Commas inside a metric's braces do not separate targets.
         List<string> parts = [];
         foreach (string part in text.Split(',', StringSplitOptions.TrimEntries))
         {

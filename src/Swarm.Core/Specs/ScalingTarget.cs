@@ -5,33 +5,33 @@ using Swarm.Api;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The value that each task of a service should have on average.</summary>
-/// <param name="Source">"cpu", "memory", "connections", or "metric=" and a name.</param>
-/// <param name="Value">The target: percent, bytes, connections, or the unit of the metric. Greater than 0.</param>
-/// <param name="IsPercent">Whether the value is a share of the reservation, else of the limit, else of one core.</param>
+/// <summary>An autoscaling target: the desired average value per task.</summary>
+/// <param name="Source">"cpu", "memory", "connections" or "metric=NAME".</param>
+/// <param name="Value">A positive value, in percent, bytes, connections or the metric's unit.</param>
+/// <param name="IsPercent">Whether the value is a percentage of the reservation, falling back to the limit and then to one core.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ScalingTarget(string Source, double Value, bool IsPercent)
 {
-    /// <summary>The name of the target for CPU time.</summary>
+    /// <summary>The source name for CPU usage.</summary>
     public const string Cpu = "cpu";
 
-    /// <summary>The name of the target for memory.</summary>
+    /// <summary>The source name for memory usage.</summary>
     public const string Memory = "memory";
 
-    /// <summary>The name of the target for open connections.</summary>
+    /// <summary>The source name for open connections.</summary>
     public const string Connections = "connections";
 
-    /// <summary>The start of a target that names a metric.</summary>
+    /// <summary>The source prefix for a custom metric.</summary>
     public const string MetricPrefix = "metric=";
 
-    /// <summary>Gets the name of the metric. Null for the other sources.</summary>
+    /// <summary>Gets the metric name, or null for other sources.</summary>
     public string? Metric => Source.StartsWith(MetricPrefix, StringComparison.Ordinal) ? Source[MetricPrefix.Length..] : null;
 
     /// <summary>Parses a target such as "cpu=70%".</summary>
-    /// <exception cref="SwarmException">InvalidArgument: the text is not a valid target.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the target is invalid.</exception>
     internal static ScalingTarget Parse(string text)
     {
-        // The names of Prometheus's metrics can contain colons.
+        // Prometheus metric names can contain colons, so split at the last one.
         bool isMetric = text.StartsWith(MetricPrefix, StringComparison.Ordinal);
         int end = isMetric ? text.LastIndexOf(':') : text.IndexOf('=', StringComparison.Ordinal);
         (string source, string number) = end < 0 ? ("", "") : (text[..end], text[(end + 1)..]);

@@ -6,29 +6,31 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Where an in-process task stands after its slot has lost a host.</summary>
+/// <summary>The state of an in-process task whose slot is suspected of crashing a host.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum SuspectPhase
 {
-    /// <summary>It waits until another crash would neither break quorum nor implicate another suspect.</summary>
+    /// <summary>The task is held until another crash would neither break quorum nor implicate another suspected task.</summary>
     Waiting,
 
-    /// <summary>It may run, and another crash counts against it.</summary>
+    /// <summary>The task may run, but another crash counts against it.</summary>
     Probation,
 
-    /// <summary>It has passed its probation.</summary>
+    /// <summary>The task has passed probation.</summary>
     Cleared,
 
-    /// <summary>It has crashed too many hosts, and must not run.</summary>
+    /// <summary>The task has crashed too many hosts and must not run.</summary>
     Quarantined,
 }
 
-/// <summary>The crash record of a slot. Each in-process task inherits it, in a label, from the task that it replaces.</summary>
+/// <summary>A slot's crash history, stored in a label that each in-process task inherits from its predecessor.</summary>
 /// <param name="Phase">Whether the task may run.</param>
 /// <param name="Count">The number of consecutive crashes.</param>
-/// <param name="Doublings">How often the probation was doubled.</param>
-/// <param name="LastCrashMs">The time of the last crash, in milliseconds since 1970.</param>
-/// <param name="LastHost">The host name of the last crash. Unlike the node id, it survives a restart without a volume.</param>
+/// <param name="Doublings">The number of times the probation period has been doubled.</param>
+/// <param name="LastCrashMs">The time of the last crash, in Unix milliseconds.</param>
+/// <param name="LastHost">
+/// The name of the host that last crashed. Unlike the node ID, it survives a restart without persistent storage.
+/// </param>
 /// <param name="Build">The application build that last ran the slot in isolation.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublings, long LastCrashMs, string LastHost, string Build)
@@ -44,11 +46,13 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
     /// <summary>Gets whether the task must not start yet.</summary>
     public bool IsHeld => Phase is SuspectPhase.Waiting or SuspectPhase.Quarantined;
 
-    /// <summary>Gets whether the task must not share its host with other isolated suspects.</summary>
+    /// <summary>Gets whether the task must run on a different host from other isolated tasks.</summary>
     public bool NeedsIsolation => Count >= IsolateAfter;
 
     /// <summary>Gets how long a quarantined task is held.</summary>
-    /// <remarks>15 minutes at first, and four times as long after each further crash. Each doubling of the probation halves it.</remarks>
+    /// <remarks>
+    /// Starts at 15 minutes and quadruples with each further crash. It is halved for each doubling of the probation period.
+    /// </remarks>
     public TimeSpan Quarantine
     {
         get
@@ -64,10 +68,13 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
     /// <summary>Gets whether the last crash was within 10 minutes of now, so that another one is probably related.</summary>
     public bool IsRecent(long nowMs) => Math.Abs(nowMs - LastCrashMs) < 10 * TimeSpan.MillisecondsPerMinute;
 
-    /// <summary>Gets the doublings for a task that passed its probation and then lost its host. This catches slow crashes.</summary>
+    /// <summary>
+    /// Gets the new <c>Doublings</c> value for a task whose host crashed after it passed probation. A longer probation catches delayed
+    /// crashes.
+    /// </summary>
     public uint ExtendProbation(long nowMs) => IsRecent(nowMs) ? Math.Min(Doublings + 1, MaxDoublings) : 0;
 
-    /// <summary>Reads the record of a task. Null if it has none.</summary>
+    /// <summary>Gets a task's crash history, or null if it has none.</summary>
     public static ReplicaCrashes? Of(ClusterTask task) =>
         LabelValues.Find(task.Annotations, Label)?.Split(' ', 6) is { Length: 6 } parts
         && Enum.TryParse(parts[0], out SuspectPhase phase)
@@ -77,11 +84,11 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
             ? new(phase, count, doublings, time, Uri.UnescapeDataString(parts[4]), parts[5])
             : null;
 
-    /// <summary>Gets the host that a task should avoid, so that one faulty machine cannot get it quarantined. Usually null.</summary>
+    /// <summary>Gets the host that a task should avoid, if any, so that one faulty machine cannot get it quarantined.</summary>
     public static string? FindHostToAvoid(ClusterTask task) =>
         Of(task) is { NeedsIsolation: true, LastHost: { Length: > 0 } host } ? host : null;
 
-    /// <summary>Names a held task and explains why it is held. Null if it is not held.</summary>
+    /// <summary>Names a held task and explains the hold, or returns null if it is not held.</summary>
     public static string? Describe(ClusterTask task) =>
         task.ExplainHold() is { } hold ? $"the replica {ObjectNaming.GetName(task)} {hold}" : null;
 

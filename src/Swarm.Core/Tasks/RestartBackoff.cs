@@ -7,37 +7,31 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// The delay before a task that ended is started again. With a maximum delay in the label <see cref="MaxDelayLabel"/>, the delay doubles
-/// with each restart. Thread-safe.
+/// Computes the delay before a task is restarted. If <see cref="MaxDelayLabel"/> is set, the delay doubles with each restart up to that
+/// maximum. Thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>
-/// Each replacement task has the number of restarts in a row in the label <see cref="RestartsLabel"/>. So all managers compute the same
-/// delay, and programs can show a crash loop. A task that ran for <see cref="HealthyTime"/> ends the row.
-/// </para>
-/// <para>
-/// From the second restart on, the delay is random between 75 % and 100 % of the computed value. So tasks that failed together do not start
-/// together again and again. The random part follows from the id of the task.
-/// </para>
+/// <para>Each replacement task records its consecutive restart count in <see cref="RestartsLabel"/>, so all managers compute the same delay
+/// and clients can detect crash loops. The count resets once a task has run for <see cref="HealthyTime"/>.</para>
+/// <para>From the second restart on, the delay is jittered to 75–100% of its computed value so that tasks that fail together do not keep
+/// restarting together. The jitter is seeded by the task ID.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RestartBackoff
 {
-    /// <summary>
-    /// The label of a service with the maximum delay: a number of seconds from 1 to 86400. Without it, the delay does not grow.
-    /// </summary>
+    /// <summary>The service label that sets the maximum delay, from 1 to 86400 seconds. Without it, the delay is constant.</summary>
     internal const string MaxDelayLabel = "swarm.ext.v1.restart-max-delay";
 
-    /// <summary>The label of a task with the number of restarts in a row before it. The first task of a slot does not have it.</summary>
+    /// <summary>The task label that holds the consecutive restart count. It is absent on a slot's first task.</summary>
     public const string RestartsLabel = "swarm.ext.v1.restarts";
 
-    /// <summary>The number of restarts in a row from which a task is in a crash loop.</summary>
+    /// <summary>The number of consecutive restarts that indicates a crash loop.</summary>
     internal const int CrashLoopRestarts = 3;
 
-    /// <summary>The time that a task must run to end the row of restarts: 10 minutes.</summary>
+    /// <summary>How long a task must run to reset the restart count: 10 minutes.</summary>
     public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
-    // Most failures show within this time. The row of restarts continues until HealthyTime, so the delay stays long if the task fails later.
+    // Most failures surface within this time. The restart count is kept until HealthyTime, so a later failure still backs off.
     private static readonly TimeSpan RecoveredTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan ShortestMaxDelay = TimeSpan.FromSeconds(1);
 
@@ -74,18 +68,18 @@ public static class RestartBackoff
         return TimeSpan.FromTicks(Math.Max(first.Ticks, (long)(grown * spread)));
     }
 
-    /// <summary>Gets the maximum delay of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <returns>The delay. Null if the delay does not grow, or if the label has an invalid value.</returns>
+    /// <summary>Gets a service's maximum restart delay.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <returns>The delay, or null if the label is missing or invalid.</returns>
     internal static TimeSpan? GetMaxDelay(Annotations? annotations) =>
         LabelValues.Find(annotations, MaxDelayLabel) is { } text
             ? LabelValues.ParseSeconds(text, ShortestMaxDelay, SwarmDefaults.MaxRestartBackoff)
             : null;
 
-    /// <summary>Validates the label of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <param name="policy">The restart policy of the service, or null.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
+    /// <summary>Validates a service's maximum restart delay.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <param name="policy">The service's restart policy, or null.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the label is invalid. The message describes the allowed values.</exception>
     internal static void Validate(Annotations? annotations, RestartPolicy? policy)
     {
         if (LabelValues.Find(annotations, MaxDelayLabel) is not { } text)
@@ -107,7 +101,7 @@ public static class RestartBackoff
         );
     }
 
-    /// <summary>Creates the value of the label <see cref="MaxDelayLabel"/>.</summary>
+    /// <summary>Formats a value for <see cref="MaxDelayLabel"/>.</summary>
     /// <param name="maxDelay">The maximum delay, from 1 second to <see cref="SwarmDefaults.MaxRestartBackoff"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
@@ -118,12 +112,12 @@ public static class RestartBackoff
         return LabelValues.FormatSeconds(maxDelay);
     }
 
-    /// <summary>Creates the value of the label <see cref="RestartsLabel"/>.</summary>
-    /// <param name="restarts">The number of restarts in a row.</param>
-    /// <returns>The number as text.</returns>
+    /// <summary>Formats a value for <see cref="RestartsLabel"/>.</summary>
+    /// <param name="restarts">The number of consecutive restarts.</param>
+    /// <returns>The label value.</returns>
     public static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
 
-    // FNV-1a. The hash codes of .NET are different in each process.
+    // Use FNV-1a because .NET string hash codes differ between processes.
     private static ulong Hash(string id)
     {
         ulong hash = 14_695_981_039_346_656_037;

@@ -4,31 +4,30 @@ using Swarm.Api;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The names of the runtimes of this project. A generic task has this name as its kind.</summary>
+/// <summary>The names of the built-in runtimes. A generic task's kind is its runtime name.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RuntimeNames
 {
-    /// <summary>The type of the plugins with which nodes list their runtimes. The name of the plugin is the name of the runtime.</summary>
+    /// <summary>The plugin type that nodes use to advertise runtimes. Each plugin is named after its runtime.</summary>
     public const string PluginType = "Runtime";
 
-    /// <summary>The runtime of container tasks. A container task is not a generic task, so it has no kind.</summary>
+    /// <summary>The runtime for container tasks, which are not generic tasks and have no kind.</summary>
     public const string Docker = "docker";
 
-    /// <summary>The runtime that runs tasks as processes of the operating system.</summary>
+    /// <summary>The runtime that runs tasks as operating system processes.</summary>
     public const string Process = "process";
 
     /// <summary>The runtime that runs tasks inside the application.</summary>
     public const string InProcess = "inproc";
 
-    /// <summary>
-    /// The runtime that checks the networks of a node. The arguments of its work are the texts of <see cref="NetworkCheck"/>
-    /// objects.
-    /// </summary>
+    /// <summary>The runtime that diagnoses a node's networks. Each task argument is a <see cref="NetworkCheck"/> in string form.</summary>
     public const string NetworkCheck = "network-check";
 
     /// <summary>Gets the runtime that a task needs.</summary>
-    /// <param name="spec">The spec of the task, or null.</param>
-    /// <returns>The kind of a generic task. <see cref="Docker"/> for containers and attachments. Empty without a runtime.</returns>
+    /// <param name="spec">The task spec, or null.</param>
+    /// <returns>
+    /// A generic task's kind, <see cref="Docker"/> for containers and attachments, or an empty string if no runtime is set.
+    /// </returns>
     public static string Get(TaskSpec? spec) =>
         spec?.RuntimeCase switch
         {
@@ -37,9 +36,9 @@ public static class RuntimeNames
             _ => "",
         };
 
-    /// <summary>Gets the name of a runtime in the filters of services and tasks.</summary>
-    /// <param name="spec">The spec of the tasks, or null.</param>
-    /// <returns>"container", "attachment", or the kind of a generic task in lower case. Empty if there is no runtime.</returns>
+    /// <summary>Gets the runtime name used in service and task filters.</summary>
+    /// <param name="spec">The task spec, or null.</param>
+    /// <returns>"container", "attachment", a generic task's kind in lowercase, or an empty string if no runtime is set.</returns>
     public static string GetFilterName(TaskSpec? spec) =>
         spec?.RuntimeCase switch
         {

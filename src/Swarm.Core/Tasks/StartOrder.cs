@@ -4,45 +4,43 @@ using Swarm.Api;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>
-/// The services that must be ready before the tasks of another service start. Example: <c>web</c> starts after <c>database</c>.
-/// Thread-safe.
-/// </summary>
+/// <summary>Startup dependencies between services, such as starting <c>web</c> only once <c>database</c> is ready. Thread-safe.</summary>
 /// <remarks>
-/// <para>A service is ready if at least one of its tasks is running. If the tasks have a health check, the first check must have succeeded. A
-/// batch job is ready when its current run has completed. A task that waits is prepared, but not started: its image is on its node.</para>
-/// <para>With <see cref="CompletionSuffix"/>, another service is ready when the work of all its tasks has ended without an error. Then updates
-/// also wait: the tasks with the old spec continue.</para>
+/// <para>A service is ready when at least one task is running and has passed its first health check, if any. A batch job is ready when its
+/// current run has completed. Waiting tasks are prepared, including pulling their images, but not started.</para>
+/// <para>A dependency marked with <see cref="CompletionSuffix"/> is ready only when all of its tasks have completed successfully. It also
+/// holds back updates, leaving the old tasks running in the meantime.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class StartOrder
 {
     /// <summary>
-    /// The label with the names of the services, separated by commas. A task has the same label if it had to wait when it was created.
+    /// The label that lists the dependencies as comma-separated service names. It is also set on tasks that had to wait when they were
+    /// created.
     /// </summary>
     public const string Label = "swarm.ext.v1.start-after";
 
-    /// <summary>Follows the name of a service that must have completed, for example <c>migration:completed</c>.</summary>
+    /// <summary>The suffix for a dependency that must run to completion, as in <c>migration:completed</c>.</summary>
     public const string CompletionSuffix = ":completed";
 
-    /// <summary>The maximum number of names.</summary>
+    /// <summary>The maximum number of dependencies.</summary>
     internal const int MaxServices = 20;
 
     /// <inheritdoc cref="SwarmObjectExtensions.GetStartDependencies"/>
     internal static IReadOnlyList<string> GetServices(Annotations? annotations) =>
         LabelValues.Find(annotations, Label) is { } text ? [.. Split(text).Select(GetName)] : [];
 
-    /// <summary>Gets whether another service must have completed, not only started.</summary>
-    /// <param name="annotations">The annotations of a service, or null.</param>
+    /// <summary>Gets whether a dependency must complete rather than just start.</summary>
+    /// <param name="annotations">The dependent service's annotations, or null.</param>
     /// <param name="service">A name from <see cref="SwarmObjectExtensions.GetStartDependencies"/>.</param>
-    /// <returns>True if the label has the name with <see cref="CompletionSuffix"/>.</returns>
+    /// <returns>True if the name is listed with <see cref="CompletionSuffix"/>.</returns>
     public static bool MustComplete(Annotations? annotations, string service) =>
         LabelValues.Find(annotations, Label) is { } text
         && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Validates the label of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
+    /// <summary>Validates a service's start order label.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the label is invalid. The message describes the allowed values.</exception>
     internal static void Validate(Annotations? annotations)
     {
         if (LabelValues.Find(annotations, Label) is not { } text)
@@ -61,7 +59,7 @@ public static class StartOrder
         );
     }
 
-    /// <summary>Creates the value of the label.</summary>
+    /// <summary>Formats the label value.</summary>
     /// <param name="services">The names of the services.</param>
     /// <returns>The names, separated by commas.</returns>
     public static string Format(IEnumerable<string> services) => string.Join(',', services);

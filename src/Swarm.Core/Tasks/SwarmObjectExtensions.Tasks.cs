@@ -17,7 +17,7 @@ public static partial class SwarmObjectExtensions
     /// <summary>Gets whether a state is final, which is true of every state after <see cref="TaskState.Running"/>.</summary>
     public static bool IsTerminal(this TaskState state) => state > TaskState.Running;
 
-    /// <summary>Gets whether a task still occupies its reserved resources and ports. A task that is stopping does.</summary>
+    /// <summary>Gets whether a task still holds its reserved resources and ports, which it does until it has fully stopped.</summary>
     public static bool HoldsResources(this ClusterTask task) => !task.ObservedState().IsTerminal();
 
     /// <summary>Gets whether a task is meant to run, now or later, and has not reached a terminal state.</summary>
@@ -115,7 +115,7 @@ public static partial class SwarmObjectExtensions
         }
         catch (InvalidProtocolBufferException)
         {
-            // Another program has written the payload. Only its runtime can read it.
+            // The payload was written by another client in a format that only its runtime understands.
             return null;
         }
     }

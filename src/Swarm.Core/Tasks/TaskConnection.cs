@@ -49,7 +49,7 @@ public abstract class TaskConnection : Stream
     /// <inheritdoc/>
     public override async Task CopyToAsync(Stream destination, int bufferSize, CancellationToken cancellationToken)
     {
-        // The base implementation leaves the caller's mailbox.
+        // The base implementation would resume outside the caller's mailbox.
         ValidateCopyToArguments(destination, bufferSize);
         byte[] buffer = new byte[bufferSize];
         int count;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>A file on its way into or out of a task. Not thread-safe.</summary>
+/// <summary>A file being copied to or from a task. Not thread-safe.</summary>
 /// <param name="path">The value of <see cref="Path"/>.</param>
 public sealed class TaskFile(string path)
 {

@@ -6,8 +6,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Marks a task that continues to run until the node of its replacement has pulled the new image. Managers that do not know the label keep
-/// it, and stop the task without this delay.
+/// Marks a task that keeps running until its replacement's node has pulled the new image. Managers that do not recognize the label preserve
+/// it but stop the task without waiting.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskReplacement
@@ -20,7 +20,7 @@ public static class TaskReplacement
 
     /// <summary>Adds or removes the label.</summary>
     /// <param name="isReplaced">True to add the label.</param>
-    /// <returns>A copy of the task. <paramref name="task"/> does not change.</returns>
+    /// <returns>A modified copy of <paramref name="task"/>.</returns>
     public static ClusterTask WithReplacement(this ClusterTask task, bool isReplaced)
     {
         Annotations before = task.Annotations ?? new Annotations();

@@ -22,10 +22,10 @@ public static class TaskSettings
     /// <summary>A TCP port that must accept a connection before the task is RUNNING.</summary>
     public const string ReadyPortLabel = "swarm.ext.v1.ready-port";
 
-    /// <summary>The highest output limit: 1 GiB.</summary>
+    /// <summary>The maximum output limit: 1 GiB.</summary>
     public const long MaxOutputBytes = 1L << 30;
 
-    /// <summary>The largest standard input: 64 MiB.</summary>
+    /// <summary>The maximum size of standard input: 64 MiB.</summary>
     public const int MaxInputBytes = 64 << 20;
 
     /// <summary>The longest timeout: 30 days.</summary>

@@ -2,52 +2,52 @@
 namespace Swarm.Core;
 
 /// <summary>
-/// The names of all meters and activity sources of this project. A package uses its own name for both. To collect everything with
-/// OpenTelemetry, call <c>metrics.AddMeter(SwarmTelemetry.Meters)</c> and <c>tracing.AddSource(SwarmTelemetry.ActivitySources)</c>.
+/// The names of this library's meters and activity sources, each named after its package. To collect everything with OpenTelemetry, call
+/// <c>metrics.AddMeter(SwarmTelemetry.Meters)</c> and <c>tracing.AddSource(SwarmTelemetry.ActivitySources)</c>.
 /// </summary>
 public static class SwarmTelemetry
 {
-    /// <summary>The metrics and activities of a node and its features, and the state of its cluster.</summary>
+    /// <summary>Metrics and activities for a node, its features and the state of its cluster.</summary>
     public const string Hosting = "Swarm.Hosting";
 
-    /// <summary>The metrics and activities of runs, sandboxes and their commands, as seen by the caller.</summary>
+    /// <summary>Client-side metrics and activities for runs, sandboxes and their commands.</summary>
     public const string Client = "Swarm.Client";
 
-    /// <summary>The metrics and activities of the agent, which runs the tasks of a node.</summary>
+    /// <summary>Metrics and activities for the agent, which runs a node's tasks.</summary>
     public const string Agent = "Swarm.Agent";
 
-    /// <summary>The metrics of tasks as containers.</summary>
+    /// <summary>Metrics for container tasks.</summary>
     public const string Docker = "Swarm.Runtime.Docker";
 
-    /// <summary>The metrics and activities of tasks inside the application.</summary>
+    /// <summary>Metrics and activities for in-process tasks.</summary>
     public const string InProcess = "Swarm.Runtime.InProcess";
 
-    /// <summary>The metrics and activities of the cluster state: commands, log entries and controllers.</summary>
+    /// <summary>Metrics and activities for the cluster store: commands, log entries and controllers.</summary>
     public const string Store = "Swarm.Store";
 
-    /// <summary>The metrics of Raft groups. The managers of a cluster are a Raft group.</summary>
+    /// <summary>Metrics for Raft groups, including the one formed by the cluster's managers.</summary>
     public const string Raft = "Swarm.Raft";
 
-    /// <summary>The metrics and activities of the gRPC servers, in addition to those of ASP.NET Core.</summary>
+    /// <summary>gRPC server metrics and activities that supplement ASP.NET Core's.</summary>
     public const string RpcServer = "Swarm.Rpc.Server";
 
-    /// <summary>The metrics of the gateway.</summary>
+    /// <summary>Gateway metrics.</summary>
     public const string Gateway = "Swarm.Gateway";
 
-    /// <summary>The metrics of overlay networks and DNS servers.</summary>
+    /// <summary>Metrics for overlay networks and DNS servers.</summary>
     public const string Networking = "Swarm.Networking";
 
     /// <summary>
-    /// Metrics with the names of SwarmKit, for existing dashboards. <see cref="Meters"/> does not contain this meter, because it repeats
-    /// other metrics.
+    /// Metrics under SwarmKit's names, for existing dashboards. This meter duplicates others, so it is not included in
+    /// <see cref="Meters"/>.
     /// </summary>
     public const string SwarmKit = "SwarmKit";
 
     /// <summary>Gets the names of all meters.</summary>
-    /// <value>A new array for each call.</value>
+    /// <value>A new array on each access.</value>
     public static string[] Meters => [Hosting, Client, Agent, Docker, InProcess, Store, Raft, RpcServer, Gateway, Networking];
 
     /// <summary>Gets the names of all activity sources.</summary>
-    /// <value>A new array for each call.</value>
+    /// <value>A new array on each access.</value>
     public static string[] ActivitySources => [Hosting, Client, Agent, InProcess, Store, RpcServer];
 }

@@ -6,12 +6,12 @@ using System.Globalization;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Connects the trace of an API call with the tasks that the call causes. The leader stores the trace as a label of the service. Each new
-/// task has a copy of the labels, so the node of the task can continue the trace. Pure functions.
+/// Pure functions that propagate trace context from an API call to the resulting tasks. The leader stores the context in a service label,
+/// which new tasks inherit so that their nodes can continue the trace.
 /// </summary>
 /// <remarks>
-/// The value is a context in the format of W3C (<c>traceparent</c>), a space, and the time of the call in seconds since 1970. SwarmKit has
-/// no field for this. Its managers copy labels, too.
+/// The value is a W3C <c>traceparent</c> followed by a space and the call's Unix time in seconds. SwarmKit has no field for this, but its
+/// managers also copy labels to tasks.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TraceLabel
@@ -20,12 +20,12 @@ public static class TraceLabel
     public const string Name = "swarm.ext.v1.trace";
 
     /// <summary>
-    /// The time for which new tasks belong to the trace of the call: 15 min. Later tasks have another reason, for example a failure.
+    /// How long new tasks are attributed to the call's trace: 15 minutes. Later tasks are assumed to have another cause, such as a failure.
     /// </summary>
     internal static readonly TimeSpan Validity = TimeSpan.FromMinutes(15);
 
-    /// <summary>Sets the label in the labels of a service, or removes an earlier trace.</summary>
-    /// <param name="activity">The activity of the API call. Null if nobody collects traces.</param>
+    /// <summary>Stores the trace context in a service's labels, or clears it if the activity is not being recorded.</summary>
+    /// <param name="activity">The API call's activity, or null if tracing is disabled.</param>
     /// <param name="now">The time of the call.</param>
     public static void Set(IDictionary<string, string> labels, Activity? activity, DateTimeOffset now)
     {
@@ -39,10 +39,10 @@ public static class TraceLabel
         }
     }
 
-    /// <summary>Gets the trace to which a task belongs.</summary>
-    /// <param name="labels">The labels of the service, as the task contains them. Can be null.</param>
-    /// <param name="created">The time at which the task was created.</param>
-    /// <returns>The context of the API call. The default value if the task belongs to no trace.</returns>
+    /// <summary>Gets the trace context for a task.</summary>
+    /// <param name="labels">The task's copy of the service labels, or null.</param>
+    /// <param name="created">The task's creation time.</param>
+    /// <returns>The API call's context, or the default value if the task is not part of a trace.</returns>
     public static ActivityContext Read(IDictionary<string, string>? labels, DateTimeOffset created)
     {
         if (labels is null || !labels.TryGetValue(Name, out string? value))

@@ -6,8 +6,8 @@ using System.Text.RegularExpressions;
 namespace Swarm.Core;
 
 /// <summary>
-/// Parses and runs a part of Go's template language: {{if}}, {{else if}}, {{range}}, {{else}} and {{end}}, calls, pipes, parentheses,
-/// comments, and trimming with {{- and -}}. A derived class provides the values and the functions. Not thread-safe.
+/// Interprets a subset of Go's template language: {{if}}, {{else if}}, {{range}}, {{else}}, {{end}}, function calls, pipelines,
+/// parentheses, comments, and whitespace trimming with {{- and -}}. Derived classes supply the values and functions. Not thread-safe.
 /// </summary>
 [Experimental("SWARM001")]
 public abstract partial class GoTemplate
@@ -16,19 +16,21 @@ public abstract partial class GoTemplate
     private const string Spaces = " \t\r\n";
 
     /// <summary>
-    /// Whether the current expression is not part of the result. It is evaluated only to find mistakes, so it can use values that do not exist.
+    /// Gets whether the current expression is excluded from the output. Such expressions are evaluated only for validation and may refer to
+    /// missing values.
     /// </summary>
     protected bool IsLeftOut { get; private set; }
 
-    /// <summary>The value of the dot: the current element in {{range}}, otherwise the data of the run.</summary>
+    /// <summary>Gets the value of <c>.</c>, which is the current element inside {{range}} and the root data elsewhere.</summary>
     protected object? Dot { get; private set; }
 
-    /// <summary>Expands a text.</summary>
-    /// <param name="data">The first value of <see cref="Dot"/>.</param>
+    /// <summary>Expands a template.</summary>
+    /// <param name="data">The initial value of <see cref="Dot"/>.</param>
     /// <param name="describe">
-    /// If set, the result is only an outline: blocks are left out, and this function gives the text for each other expression.
+    /// An optional callback that produces an outline instead: blocks are omitted, and every other expression is replaced by the callback's
+    /// result.
     /// </param>
-    /// <returns>The text with the values.</returns>
+    /// <returns>The expanded string.</returns>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
     protected string Run(string text, object? data = null, Func<string, string>? describe = null)
     {
@@ -38,7 +40,7 @@ public abstract partial class GoTemplate
             return text;
         }
 
-        // Blocks use no recursion, so a deeply nested template cannot overflow the stack of a manager.
+        // Use an explicit stack instead of recursion so that a deeply nested template cannot overflow a manager's call stack.
         var blocks = new Stack<Block>();
         var result = new StringBuilder(text.Length);
         int from = 0;
@@ -92,36 +94,39 @@ public abstract partial class GoTemplate
             : throw Bad(text, open.From, open.To, "{{" + open.Word + "}} has no matching {{end}}");
     }
 
-    /// <summary>Gets the value of a word that is not a function.</summary>
-    /// <param name="word">A field, a number, or a string with its quotes.</param>
+    /// <summary>Evaluates an operand.</summary>
+    /// <param name="word">A field, a number, or a string literal including its quotes.</param>
     /// <returns>The value.</returns>
     protected abstract object? Read(string word);
 
     /// <summary>Calls a function.</summary>
     /// <param name="name">The name of the function.</param>
-    /// <param name="arguments">The arguments. The value of a pipe is the last one.</param>
+    /// <param name="arguments">The arguments. A piped value is passed last.</param>
     /// <returns>The result.</returns>
     protected abstract object? Invoke(string name, IReadOnlyList<object?> arguments);
 
-    /// <summary>Converts a value to the text in the result.</summary>
-    /// <returns>The text.</returns>
+    /// <summary>Formats a value for output.</summary>
+    /// <returns>The formatted value.</returns>
     protected abstract string Print(object? value);
 
-    /// <summary>Decides a condition.</summary>
-    /// <param name="value">The value of the condition.</param>
+    /// <summary>Determines whether a value counts as true in a condition.</summary>
+    /// <param name="value">The value to test.</param>
     /// <returns>False if the value is empty.</returns>
     protected abstract bool IsTrue(object? value);
 
-    /// <summary>Gets the elements for {{range}}. By default, loops are rejected, because a short template could run very long.</summary>
+    /// <summary>
+    /// Gets the elements for {{range}}. The default implementation rejects loops because they would let a short template run for a very
+    /// long time.
+    /// </summary>
     /// <param name="value">The list or map.</param>
     protected virtual IEnumerable<object?> ElementsOf(object? value) => throw new FormatException("the function 'range' is not supported");
 
-    /// <summary>Converts other spellings of an action to the spelling of Go. By default, there are none.</summary>
+    /// <summary>Rewrites alternative action syntax into Go's. The default implementation returns the action unchanged.</summary>
     /// <param name="action">The text between {{ and }}.</param>
     /// <returns>The action to run.</returns>
     protected virtual string Normalize(string action) => action;
 
-    // The action ends after the first closing braces outside of quotes.
+    // An action ends at the first }} outside quotes.
     private static int EndOfAction(string text, int at)
     {
         char quote = '\0';
@@ -242,7 +247,7 @@ public abstract partial class GoTemplate
         return new FormatException($"{action.ReplaceLineEndings(" ")} at {place} {from - lineStart + 1}: {reason}");
     }
 
-    // A string in quotes or backquotes, a pipe or parenthesis, or a word. EndOfAction has checked that each string ends.
+    // Matches a quoted or backquoted string, a pipe, a parenthesis or a word. EndOfAction has already rejected unterminated strings.
     [GeneratedRegex(
         """
             "(?>(?:[^"\\]+|\\.)*)"|`[^`]*`|[|()]|[^ \t\r\n|()"`]+
@@ -251,8 +256,8 @@ public abstract partial class GoTemplate
     )]
     private static partial Regex Token();
 
-    // An open {{if}} or {{range}}: its action is at From..To, and its content starts at Body. IsActive: the current branch is part of the
-    // result. IsDecided: no later branch is. Elements: those that the loop has not reached yet.
+    // An open {{if}} or {{range}} whose action spans From..To and whose content starts at Body. IsActive means the current branch is being
+    // rendered, IsDecided means later branches are skipped, and Elements holds the remaining loop items.
     private readonly record struct Block(
         string Word,
         int From,

@@ -8,8 +8,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Expands secrets and configs that are templates. In addition to the expressions of <see cref="TaskTemplate"/>, supports {{secret
-/// "target"}}, {{config "target"}} and {{env "NAME"}} of the same task.
+/// Expands templated secrets and configs. Extends the <see cref="TaskTemplate"/> syntax with {{secret "target"}}, {{config "target"}} and
+/// {{env "NAME"}}, which read from the same task.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PayloadTemplate
@@ -17,10 +17,10 @@ public sealed class PayloadTemplate
     private readonly TaskTemplate _template;
 
     /// <summary>Creates a template context for a task.</summary>
-    /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
-    /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-    /// <param name="getSecret">Gets a secret of the task by id.</param>
-    /// <param name="getConfig">Gets a config of the task by id.</param>
+    /// <param name="environment">The spec's environment variables, as NAME=VALUE.</param>
+    /// <param name="node">The node's host name and platform, or null if unknown.</param>
+    /// <param name="getSecret">Looks up one of the task's secrets by ID.</param>
+    /// <param name="getConfig">Looks up one of the task's configs by ID.</param>
     public PayloadTemplate(
         ClusterTask task,
         IEnumerable<string> environment,
@@ -55,13 +55,12 @@ public sealed class PayloadTemplate
         };
 
     /// <summary>
-    /// Creates the template context for the values of environment variables. In addition to the expressions of <see cref="TaskTemplate"/>,
-    /// it supports {{secret "target"}} and {{config "target"}} of the same task. So the specification contains no secret data. As in shells, line
-    /// breaks at the end of the data are removed.
+    /// Creates a template context for environment variables. It extends the <see cref="TaskTemplate"/> syntax with {{secret "target"}} and
+    /// {{config "target"}}, which keeps secret data out of the spec. Trailing newlines are trimmed, as in shell command substitution.
     /// </summary>
-    /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-    /// <param name="getSecret">Gets a secret of the task by id.</param>
-    /// <param name="getConfig">Gets a config of the task by id.</param>
+    /// <param name="node">The node's host name and platform, or null if unknown.</param>
+    /// <param name="getSecret">Looks up one of the task's secrets by ID.</param>
+    /// <param name="getConfig">Looks up one of the task's configs by ID.</param>
     /// <returns>The template context.</returns>
     public static TaskTemplate ForVariables(
         ClusterTask task,
@@ -78,18 +77,18 @@ public sealed class PayloadTemplate
             },
         };
 
-    /// <summary>Checks a secret or config for which no task exists yet.</summary>
+    /// <summary>Validates a secret or config template before any task uses it.</summary>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
     internal static void Validate(ByteString data) =>
         new PayloadTemplate(null, null, static _ => ByteString.Empty, static _ => ByteString.Empty, static _ => "").Expand(data);
 
-    /// <summary>Expands the data of a secret or config that is a template.</summary>
-    /// <param name="data">The data. Binary data outside of {{…}} does not change.</param>
+    /// <summary>Expands a templated secret or config.</summary>
+    /// <param name="data">The template. Binary data outside {{…}} is preserved.</param>
     /// <returns>The expanded data.</returns>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
     public ByteString Expand(ByteString data)
     {
-        // Each byte becomes one character. So binary data does not change.
+        // Latin-1 maps each byte to one character, so binary data round-trips unchanged.
         return ByteString.CopyFrom(_template.Expand(FromBytes(data)), Encoding.Latin1);
     }
 

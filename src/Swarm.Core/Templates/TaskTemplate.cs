@@ -8,16 +8,16 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Expands {{…}} in the values of a task. Managers use it to check a spec, and executors use it to run the task. Supports this part of Go's
-/// template language:
+/// Expands {{…}} templates in a task spec, both for validation on managers and for execution on nodes. Supports the following subset of
+/// Go's template language:
 /// <list type="bullet">
 /// <item>the fields .Service.ID, .Service.Name, .Service.Labels.KEY, .Node.ID, .Node.Hostname, .Node.Platform.Architecture,
 /// .Node.Platform.OS, .Task.ID, .Task.Name and .Task.Slot</item>
 /// <item>the functions index MAP "key" and join SEPARATOR STRING…</item>
-/// <item>the conditions {{if VALUE}}, {{else if VALUE}}, {{else}} and {{end}}, with the functions eq, ne, and, or and not</item>
-/// <item>strings in quotes or backquotes, pipes, comments, and trimming with {{- and -}}</item>
+/// <item>the conditionals {{if VALUE}}, {{else if VALUE}}, {{else}} and {{end}}, with the functions eq, ne, and, or and not</item>
+/// <item>quoted and backquoted strings, pipelines, comments, and whitespace trimming with {{- and -}}</item>
 /// </list>
-/// Other expressions are rejected with an error that contains them. Not thread-safe.
+/// Anything else fails with an error that quotes the expression. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TaskTemplate : GoTemplate
@@ -26,25 +26,23 @@ public sealed class TaskTemplate : GoTemplate
     private readonly NodeDescription? _node;
 
     /// <summary>Creates a template context.</summary>
-    /// <param name="task">The task. Null checks templates without a task: all fields are empty, and all labels exist.</param>
-    /// <param name="node">The host name and platform of the node. Null if unknown.</param>
+    /// <param name="task">The task, or null to validate only, treating every field and label as present but empty.</param>
+    /// <param name="node">The node's host name and platform, or null if unknown.</param>
     public TaskTemplate(ClusterTask? task, NodeDescription? node)
     {
         _task = task;
         _node = node;
     }
 
-    /// <summary>
-    /// Additional functions with one argument, by name. Templates in secrets and configs use the functions secret, config and env.
-    /// </summary>
+    /// <summary>Gets additional single-argument functions, keyed by name, such as <c>secret</c>, <c>config</c> and <c>env</c>.</summary>
     public IReadOnlyDictionary<string, Func<string, string>> Functions { get; init; } =
         new Dictionary<string, Func<string, string>>(StringComparer.Ordinal);
 
-    /// <summary>Encodes values of the task and node before they are inserted.</summary>
+    /// <summary>Gets the function that encodes task and node values before they are inserted.</summary>
     public Func<string, string> Encode { get; init; } = static value => value;
 
-    /// <summary>Expands a text.</summary>
-    /// <returns>The text with the values of the task.</returns>
+    /// <summary>Expands a template.</summary>
+    /// <returns>The expanded string.</returns>
     /// <exception cref="FormatException">The template is invalid or not supported. The message contains the expression and its
     /// position.</exception>
     public string Expand(string text) => Run(text);

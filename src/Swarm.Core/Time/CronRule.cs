@@ -7,7 +7,7 @@ using TimeZoneConverter;
 
 namespace Swarm.Core;
 
-/// <summary>The planned times of a cron expression in a time zone, and the rules for runs that overlap or are late. Immutable.</summary>
+/// <summary>A cron schedule in a specific time zone, with policies for overlapping and late runs. Immutable.</summary>
 public sealed class CronRule
 {
     /// <summary>The default deadline: 5 minutes.</summary>
@@ -21,7 +21,7 @@ public sealed class CronRule
     // Cronos searches until the year 9999. Starting here covers every calendar layout, and gives up quickly.
     private static readonly DateTime LastDecades = new(9960, 1, 1, 0, 0, 0, DateTimeKind.Utc);
 
-    // A time is planned if one of the expressions has it.
+    // The schedule is the union of these expressions.
     private readonly CronExpression[] _times;
 
     private CronRule(string expression, CronExpression[] times, TimeZoneInfo zone, string timeZoneName)
@@ -35,28 +35,30 @@ public sealed class CronRule
     /// <summary>Gets the cron expression.</summary>
     public string Expression { get; }
 
-    /// <summary>Gets the time zone of the expression.</summary>
+    /// <summary>Gets the time zone in which the expression is evaluated.</summary>
     public TimeZoneInfo TimeZone { get; }
 
-    /// <summary>Gets the name of the time zone that the user wrote. This machine can have another id for the same zone.</summary>
+    /// <summary>Gets the time zone name as the user specified it, which may differ from this machine's ID for the zone.</summary>
     public string TimeZoneName { get; }
 
-    /// <summary>Gets what happens if the previous run has not ended. Default: <see cref="CronOverlap.Skip"/>.</summary>
+    /// <summary>Gets what happens when the previous run is still in progress. The default is <see cref="CronOverlap.Skip"/>.</summary>
     public CronOverlap Overlap { get; private init; } = CronOverlap.Skip;
 
-    /// <summary>Gets how much too late a run can start. Default: 5 minutes.</summary>
+    /// <summary>Gets how late a run may start. The default is 5 minutes.</summary>
     public TimeSpan Deadline { get; private init; } = DefaultDeadline;
 
     private (DateTimeOffset Start, TimeSpan Length)? Interval { get; init; }
 
     private QuartzCron? Quartz { get; init; }
 
-    /// <summary>Creates a rule with the default overlap and deadline.</summary>
-    /// <param name="expression">The minute, hour, day of the month, month and day of the week, or a macro such as <c>@daily</c>.</param>
+    /// <summary>Tries to create a schedule with the default overlap policy and deadline.</summary>
+    /// <param name="expression">
+    /// A five-field cron expression (minute, hour, day of month, month, day of week), or a macro such as <c>@daily</c>.
+    /// </param>
     /// <param name="timeZoneName">The name of the time zone, such as <c>Europe/Vienna</c> or <c>UTC</c>.</param>
-    /// <param name="error">Why the expression or the time zone is not valid.</param>
-    /// <param name="zone">The time zone to use instead of the one with this name.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <param name="error">The error message if the expression or time zone is invalid.</param>
+    /// <param name="zone">An optional time zone to use instead of looking up the name.</param>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool TryCreate(
         string expression,
@@ -69,7 +71,7 @@ public sealed class CronRule
         ArgumentNullException.ThrowIfNull(expression);
         rule = null;
 
-        // The start of a task takes about as long as a second. Somebody who writes a sixth field usually means another schedule.
+        // Seconds are not supported here because a task takes about a second to start, and a sixth field is usually a mistake.
         bool hasSixFields = SplitFields(expression).Length == 6;
         CronExpression[]? times = ToTimes(expression, CronDialect.Unix, out string detail);
         if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || times is null)
@@ -92,10 +94,10 @@ public sealed class CronRule
     /// <param name="expression">The cron expression or the interval.</param>
     /// <param name="dialect">How to interpret a cron expression. Every dialect supports a leading seconds field.</param>
     /// <param name="timeZoneName">An IANA or Windows time zone, or <c>Local</c> for this machine's.</param>
-    /// <param name="start">The time from which an interval counts.</param>
-    /// <param name="rule">The rule, with the default overlap policy and deadline.</param>
-    /// <param name="error">Why the expression or the time zone is not valid.</param>
-    /// <param name="zone">The time zone to use instead of the one with this name.</param>
+    /// <param name="start">The time from which intervals are measured.</param>
+    /// <param name="rule">The parsed schedule, with the default overlap policy and deadline.</param>
+    /// <param name="error">The error message if the expression or time zone is invalid.</param>
+    /// <param name="zone">An optional time zone to use instead of looking up the name.</param>
     /// <returns>Whether the expression and the time zone are valid. If so, <see cref="GetNext"/> previews the occurrences.</returns>
     /// <exception cref="ArgumentNullException">The expression or the time zone name is null.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The dialect is undefined.</exception>
@@ -116,7 +118,7 @@ public sealed class CronRule
             throw new ArgumentOutOfRangeException(nameof(dialect));
         }
 
-        // .NET reports this id when it cannot name the local zone, as with a mounted /etc/localtime.
+        // .NET reports this ID when it cannot name the local zone, as with a mounted /etc/localtime.
         zone ??= timeZoneName == "Local" ? TimeZoneInfo.Local : null;
         rule = null;
         if (expression.StartsWith(Every, StringComparison.OrdinalIgnoreCase))
@@ -153,12 +155,14 @@ public sealed class CronRule
         return TryCreate(expression, times, timeZoneName, zone, out rule, out error);
     }
 
-    /// <summary>Formats an expression and a time zone: "30 3 * * * (Europe/Vienna)". The leader stores this form to notice a new rule.</summary>
+    /// <summary>
+    /// Formats a schedule as, for example, "30 3 * * * (Europe/Vienna)". The leader stores this string to detect schedule changes.
+    /// </summary>
     internal static string Format(string expression, string timeZoneName) => $"{expression} ({timeZoneName})";
 
-    /// <summary>Gets the next planned time.</summary>
-    /// <param name="after">The result is later than this time.</param>
-    /// <returns>The time in UTC. Null if there is none.</returns>
+    /// <summary>Gets the next occurrence.</summary>
+    /// <param name="after">The time to search from, exclusive.</param>
+    /// <returns>The next occurrence in UTC, or null if there is none.</returns>
     public DateTimeOffset? GetNext(DateTimeOffset after)
     {
         if (Quartz is not null)
@@ -171,12 +175,12 @@ public sealed class CronRule
             return _times.Min(times => times.GetNextOccurrence(after, TimeZone)?.ToUniversalTime());
         }
 
-        // The clock can have been set back to a time before the start.
+        // Keep the remainder non-negative in case the clock was set back to before the start.
         long sinceLast = (((after - start).Ticks % length.Ticks) + length.Ticks) % length.Ticks;
         return after.ToUniversalTime().AddTicks(length.Ticks - sinceLast);
     }
 
-    // Only the managers calculate times. So a client accepts each existing zone, even if its own machine has no rules for it.
+    // Only managers compute occurrences, so a client accepts any known IANA zone even if it has no local data for it.
     internal static TimeZoneInfo? FindSubstitute(string timeZoneName) =>
         FindZone(timeZoneName) is null && TZConvert.KnownIanaTimeZoneNames.Contains(timeZoneName) ? TimeZoneInfo.Utc : null;
 
@@ -285,7 +289,7 @@ public sealed class CronRule
     {
         detail = "";
 
-        // The parser calls itself for each value of a list. Without the limit, a long expression could end the program.
+        // The parser recurses once per list item, so an overly long expression could overflow the stack.
         if (string.IsNullOrWhiteSpace(expression) || expression.Length > MaxExpressionLength)
         {
             return null;
@@ -293,7 +297,7 @@ public sealed class CronRule
 
         try
         {
-            // The library needs both the day and the weekday. In a crontab, one of them is enough: see crontab(5).
+            // Cronos requires both day fields to match, whereas crontab(5) accepts either, so split the expression in two.
             string[] fields = SplitFields(expression);
             string[] parts =
                 dialect == CronDialect.Unix
@@ -312,13 +316,13 @@ public sealed class CronRule
         }
         catch (Exception)
         {
-            // The parser has an own exception for each kind of error.
+            // The parser throws different exception types depending on the error.
             return null;
         }
     }
 
-    // Windows has its own names. .NET translates them only with ICU, which small images and applications with invariant globalization lack.
-    // Both kinds of names must work on each manager, because each can become the leader.
+    // Any manager can become the leader, so both IANA and Windows names must work everywhere. .NET converts between them only with ICU,
+    // which is unavailable in minimal images and in invariant globalization mode.
     private static TimeZoneInfo? FindZone(string name)
     {
         if (name == "UTC")

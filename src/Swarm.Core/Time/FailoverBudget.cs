@@ -18,10 +18,10 @@ public static class FailoverBudget
     /// </summary>
     public const int PaddingBytes = 9_000;
 
-    /// <summary>The number of whole ticks for which a manager can be silent before the connections to and from it are probed.</summary>
+    /// <summary>The number of full ticks of silence from a manager after which connections to and from it are probed.</summary>
     public const int ProbeAfterTicks = 3;
 
-    /// <summary>Gets <see cref="PaddingBytes"/> zeros.</summary>
+    /// <summary>Gets a zero-filled buffer of <see cref="PaddingBytes"/> bytes.</summary>
     public static ByteString Padding { get; } = ByteString.CopyFrom(new byte[PaddingBytes]);
 
     /// <summary>Gets the default, and shortest, lease duration: 6 s.</summary>

@@ -4,14 +4,14 @@ using System.ComponentModel;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// A clock for code that must work correctly when someone changes the system time. Waits keep their intended length.
-/// <see cref="Now"/> is thread-safe. <see cref="Stamp"/> belongs to one mailbox.
+/// A clock that tolerates system time changes, so that waits last as long as intended. <see cref="Now"/> is thread-safe;
+/// <see cref="Stamp"/> must be used from a single mailbox.
 /// </summary>
-/// <param name="time">The system time, which can change, and a monotonic counter.</param>
+/// <param name="time">The source of wall-clock time and monotonic timestamps.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MonotonicClock(TimeProvider time)
 {
-    // After the system time was set back, stamps advance at this fraction of the normal speed until both times are equal.
+    // After the system clock is set back, Stamp advances at this fraction of normal speed until the clock catches up.
     private const double CatchUpSpeed = 0.9;
 
     private readonly DateTimeOffset _start = time.GetUtcNow();
@@ -19,15 +19,13 @@ public sealed class MonotonicClock(TimeProvider time)
     private DateTimeOffset _stamp = DateTimeOffset.MinValue;
     private long _stampCount = time.GetTimestamp();
 
-    /// <summary>
-    /// Gets the start time plus the elapsed time. Changes of the system time have no effect. Use it for timeouts and timers.
-    /// </summary>
+    /// <summary>Gets the start time plus the elapsed time, ignoring system clock changes. Use it for timeouts and timers.</summary>
     public DateTimeOffset Now => _start + time.GetElapsedTime(_startCount);
 
-    /// <summary>Gets the system time, but never an earlier time than before. Use it for stored times.</summary>
+    /// <summary>Gets the system time, adjusted so that it never goes backward. Use it for persisted timestamps.</summary>
     /// <remarks>
-    /// If the system time is set back, this time continues from its last value, but 10 % slower, until both times are equal. If the system
-    /// time is set forward, this time follows immediately.
+    /// If the system clock is set back, this value keeps advancing 10% slower until the clock catches up. Forward jumps take effect
+    /// immediately.
     /// </remarks>
     public DateTimeOffset Stamp
     {

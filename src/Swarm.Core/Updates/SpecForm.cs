@@ -8,17 +8,17 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Keeps the form of a stored spec where a new spec means the same. Otherwise tasks would be replaced without a reason: programs write the
-/// same mounts, ports and times in different ways, and <c>docker service update</c> sorts them. Pure functions.
+/// Pure functions that keep cosmetic spec differences from replacing tasks. Clients express the same mounts, ports and durations in
+/// different ways, and <c>docker service update</c> reorders them, so the stored representation is kept wherever the meaning is unchanged.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpecForm
 {
     private static readonly EndpointSpec NoEndpoint = new();
 
-    /// <summary>Gives the parts of a spec that have the same meaning the same form as in the stored spec.</summary>
-    /// <param name="spec">The new spec of a service. It changes.</param>
-    /// <param name="stored">The spec that the cluster has. It does not change.</param>
+    /// <summary>Rewrites the parts of a spec that are equivalent to the stored spec so that they match exactly.</summary>
+    /// <param name="spec">The new service spec, which is modified in place.</param>
+    /// <param name="stored">The stored spec, which is not modified.</param>
     public static void Keep(ServiceSpec spec, ServiceSpec stored)
     {
         KeepTimes(spec.Update, stored.Update);
@@ -39,9 +39,9 @@ public static class SpecForm
         }
     }
 
-    /// <summary>Adds SwarmKit's defaults for all values of a task that are not set. This does not change the meaning of the spec.</summary>
-    /// <param name="spec">The spec. It does not change.</param>
-    /// <returns>A copy that shares the other values with the spec.</returns>
+    /// <summary>Fills in SwarmKit's defaults for unset task fields without changing the spec's meaning.</summary>
+    /// <param name="spec">The spec, which is not modified.</param>
+    /// <returns>A shallow copy with the defaults applied.</returns>
     public static TaskSpec WithDefaults(TaskSpec spec)
     {
         TaskSpec filled = spec.ShallowCopy();
@@ -66,10 +66,12 @@ public static class SpecForm
         return filled;
     }
 
-    /// <summary>Gets whether two specs describe the same work. Their placement can differ, and a missing value is equal to its default.</summary>
-    /// <param name="first">A spec, or null.</param>
-    /// <param name="second">Another spec, or null.</param>
-    /// <returns>True if a task with one spec needs no restart for the other one.</returns>
+    /// <summary>
+    /// Determines whether two specs describe the same work, ignoring placement and treating unset values as their defaults.
+    /// </summary>
+    /// <param name="first">The first spec, or null.</param>
+    /// <param name="second">The second spec, or null.</param>
+    /// <returns>True if switching between the specs does not require a task restart.</returns>
     public static bool HasSameWork(TaskSpec? first, TaskSpec? second) =>
         Equals(first, second)
         || (
@@ -79,9 +81,9 @@ public static class SpecForm
             && WithDefaults(first.WithPlacement(null)).Equals(WithDefaults(second.WithPlacement(null)))
         );
 
-    /// <summary>Gets whether a task does the work that its service requests now, with the same ports. Its placement does not count.</summary>
-    /// <param name="task">The task. If an update does not change its work, it keeps its old version.</param>
-    /// <param name="service">The service of the task.</param>
+    /// <summary>Determines whether a task's work and ports match its service's current spec, ignoring placement.</summary>
+    /// <param name="task">The task, which may have an older spec version if updates have not affected it.</param>
+    /// <param name="service">The task's service.</param>
     /// <returns>False if an update must replace the task.</returns>
     public static bool HasCurrentWork(ClusterTask task, Service service)
     {
@@ -98,16 +100,16 @@ public static class SpecForm
             return false;
         }
 
-        // The credentials no longer matter after the image was pulled.
+        // Registry credentials no longer matter once the image has been pulled.
         bool hasImage = task.ObservedState() is >= TaskState.Ready and <= TaskState.Complete;
         return hasImage && !Equals(task.Spec?.Container?.PullOptions, service.Spec?.Task?.Container?.PullOptions)
             ? HasSameWork(WithoutPullOptions(task.Spec), WithoutPullOptions(service.Spec?.Task))
             : HasSameWork(task.Spec, service.Spec?.Task);
     }
 
-    /// <summary>Gets a spec without the credentials for its registry.</summary>
-    /// <param name="spec">The spec, or null. It does not change.</param>
-    /// <returns>The spec, or a copy.</returns>
+    /// <summary>Returns a spec without its registry credentials.</summary>
+    /// <param name="spec">The spec, or null. It is not modified.</param>
+    /// <returns>A copy, or the original if it has no credentials.</returns>
     public static TaskSpec? WithoutPullOptions(TaskSpec? spec) =>
         spec?.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
 
@@ -123,20 +125,20 @@ public static class SpecForm
         KeepOrder(spec.CapabilityDrop, stored.CapabilityDrop);
         KeepOrder(spec.Ulimits, stored.Ulimits);
 
-        // The last value of a variable has priority.
+        // Order matters if a variable is repeated, because the last value wins.
         if (spec.Env.DistinctBy(static v => v.Split('=', 2)[0]).Count() == spec.Env.Count)
         {
             KeepOrder(spec.Env, stored.Env);
         }
 
-        // Each line is an address and its names. The first address of a name has priority.
+        // Each line is an address followed by its names. Order matters if a name is repeated, because the first address wins.
         string[] names = [.. spec.Hosts.SelectMany(static h => h.Split(' ', StringSplitOptions.RemoveEmptyEntries).Skip(1))];
         if (names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == names.Length)
         {
             KeepOrder(spec.Hosts, stored.Hosts);
         }
 
-        // Docker's managers store times that the user did not set as 0. For the docker command, this project stores none.
+        // For durations omitted in the Docker CLI, Docker's managers store zero, whereas ours leave them unset.
         if (spec.Healthcheck is { } check && stored.Healthcheck is { } known)
         {
             check.Interval = Choose(check.Interval, known.Interval);
@@ -201,7 +203,7 @@ public static class SpecForm
         return simple;
     }
 
-    // Docker's clients know the latest version by the name of the first version. The id decides.
+    // Compare by ID, because Docker clients refer to the latest version by the first version's name.
     private static SecretReference Simplify(SecretReference secret)
     {
         SecretReference simple = secret.SecretId.Length == 0 ? secret : secret.WithSecretName("");
@@ -230,7 +232,7 @@ public static class SpecForm
         return simple;
     }
 
-    // The docker command adds "latest", and removes the name of its own registry.
+    // The Docker CLI adds ":latest" and strips the default registry.
     private static string GetFullImage(string image)
     {
         string name = image.StartsWith("docker.io/", StringComparison.Ordinal) ? image["docker.io/".Length..] : image;
@@ -238,7 +240,7 @@ public static class SpecForm
         return name.Contains('@', StringComparison.Ordinal) || name.LastIndexOf(':') > name.LastIndexOf('/') ? name : name + ":latest";
     }
 
-    // "/var//log/./" and "/var/log" are the same. With "..", this depends on symbolic links.
+    // "/var//log/./" equals "/var/log". Leave paths with ".." alone, because their meaning depends on symbolic links.
     private static string Simplify(string path)
     {
         string[] names = path.Split('/', StringSplitOptions.RemoveEmptyEntries);

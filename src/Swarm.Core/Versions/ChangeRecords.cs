@@ -7,21 +7,21 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads who changed what. The managers store a resource for each of the last changes that callers have made. Thread-safe.</summary>
+/// <summary>Reads the audit trail of recent changes, which managers store as one resource per change. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ChangeRecords
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.change";
 
-    /// <summary>The maximum number of records in a cluster. A new record replaces the oldest record.</summary>
+    /// <summary>The maximum number of records per cluster. At the limit, each new record evicts the oldest.</summary>
     public const int MaxRecords = 500;
 
-    /// <summary>Gets the start of the names of all records of an object.</summary>
+    /// <summary>Gets the name prefix shared by an object's change records.</summary>
     public static string GetNamePrefix(string objectId) => $"{Kind}.{objectId}.";
 
-    /// <summary>Reads records. Resources of other kinds are ignored, because users can give them any name and payload.</summary>
-    /// <returns>The records with their times, newest first.</returns>
+    /// <summary>Parses change records, ignoring resources of other kinds because users control their names and payloads.</summary>
+    /// <returns>The records paired with their resources, newest first.</returns>
     public static IEnumerable<(Resource Resource, ChangeRecord Record)> Read(IEnumerable<Resource> resources) =>
         from resource in resources
         where resource.Kind == Kind
@@ -30,11 +30,11 @@ public static class ChangeRecords
         orderby resource.Meta?.Version?.Index descending
         select (resource, change);
 
-    /// <summary>Gets the author of the change that gave a service a new spec.</summary>
-    /// <param name="records">The records of the service, from <see cref="Read"/>.</param>
-    /// <param name="specVersion">The version of the spec.</param>
-    /// <param name="isRollback">True for the last rollback to the spec. False for its first use.</param>
-    /// <returns>The author. Null if there is no such record.</returns>
+    /// <summary>Finds who applied a given spec version to a service.</summary>
+    /// <param name="records">The service's records, from <see cref="Read"/>.</param>
+    /// <param name="specVersion">The spec version.</param>
+    /// <param name="isRollback">True to find the latest rollback to the spec; false to find the change that introduced it.</param>
+    /// <returns>The author, or null if no record matches.</returns>
     public static string? FindAuthor(IEnumerable<(Resource Resource, ChangeRecord Record)> records, ulong specVersion, bool isRollback) =>
         records
             .Select(static r => r.Record)

@@ -7,20 +7,21 @@ namespace Swarm.Core;
 
 /// <summary>Identifies one version of a secret or config. Data is immutable, so each version is a separate object. Thread-safe.</summary>
 /// <remarks>
-/// The first version is an ordinary secret or config, for example <c>password</c>. The next versions have the names <c>password.v2</c>,
-/// <c>password.v3</c> and so on, and two labels. SwarmKit's API has no fields for versions. Managers that do not know the labels keep them.
+/// The first version is an ordinary secret or config, such as <c>password</c>. Later versions are named <c>password.v2</c>,
+/// <c>password.v3</c> and so on, and are marked with two labels because SwarmKit's API has no versioning fields. Managers that don't
+/// recognize the labels preserve them.
 /// </remarks>
-/// <param name="Name">The name of the first version. All versions share it.</param>
-/// <param name="Number">The number of the version, from 1.</param>
+/// <param name="Name">The name of the first version, which is the base name for all versions.</param>
+/// <param name="Number">The version number, starting at 1.</param>
 public readonly record struct DataVersion(string Name, int Number)
 {
-    /// <summary>The label with the name of the first version.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The label that holds the first version's name.</summary>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NameLabel = "swarm.ext.v1.version-of";
 
-    /// <summary>The label with the number of the version: 2 or higher.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The label that holds the version number (2 or higher).</summary>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NumberLabel = "swarm.ext.v1.version";
 
@@ -29,22 +30,22 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <summary>Gets the name of the object that contains this version.</summary>
     public string ObjectName => Number <= 1 ? Name : Name + Separator + Number.ToString(CultureInfo.InvariantCulture);
 
-    /// <summary>Gets the version that an object contains.</summary>
+    /// <summary>Gets the version of a secret or config from its annotations.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
-    /// <returns>The version. An object without the labels is the first version of its own name.</returns>
+    /// <returns>The version. An object without version labels is treated as version 1.</returns>
     public static DataVersion Of(Annotations? annotations) =>
         annotations is not null && ReadLabels(annotations) is { } version && version.IsNameOf(annotations)
             ? version
             : new DataVersion(annotations?.Name ?? "", 1);
 
-    /// <summary>Sorts the versions of a secret or config. The last one is the latest version.</summary>
+    /// <summary>Sorts the versions of a secret or config from oldest to newest.</summary>
     /// <remarks>
-    /// The numbers decide, with one exception. A client that does not know versions can remove only the first version, and create a new
-    /// object with this name. The new object has the number 1 again, but it is newer than the versions that are left.
+    /// Versions are ordered by number, with one exception: a client that is unaware of versioning may delete and recreate just the first
+    /// version. The recreated object is still number 1, but sorts after the versions that predate it.
     /// </remarks>
-    /// <typeparam name="T">Secret or config.</typeparam>
+    /// <typeparam name="T">The secret or config type.</typeparam>
     /// <param name="versions">The versions of one secret or config, as stored, in any order.</param>
-    /// <returns>The versions, the oldest first.</returns>
+    /// <returns>The versions, oldest first.</returns>
     public static IReadOnlyList<T> Sort<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
@@ -59,10 +60,10 @@ public readonly record struct DataVersion(string Name, int Number)
         return [.. others[true], first, .. others[false]];
     }
 
-    /// <summary>Gets the next version of a secret or config. Its number is higher than the numbers of all existing versions.</summary>
-    /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="versions">The versions of one secret or config, in any order. At least one.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the version that follows the highest existing version of a secret or config.</summary>
+    /// <typeparam name="T">The secret or config type.</typeparam>
+    /// <param name="versions">The versions of one secret or config, in any order. Must not be empty.</param>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static DataVersion GetNext<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
@@ -71,18 +72,18 @@ public readonly record struct DataVersion(string Name, int Number)
         return highest with { Number = highest.Number + 1 };
     }
 
-    /// <summary>Checks whether a program can use a name for an object: the name of the object itself, or of its first version.</summary>
+    /// <summary>Checks whether a name matches either an object's name or the name of its first version.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
-    /// <param name="name">The name, in any case.</param>
-    /// <returns>True if the name belongs to the object.</returns>
+    /// <param name="name">The name to match, ignoring case.</param>
+    /// <returns>True if the name refers to the object.</returns>
     public static bool IsNamed(Annotations? annotations, string name) =>
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase)
         || string.Equals(Of(annotations).Name, name, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Checks whether a name can be the name of a version, without access to its object.</summary>
+    /// <summary>Checks, by name alone, whether an object could be a version of the given secret or config.</summary>
     /// <param name="objectName">The name of the object, for example <c>password.v2</c>.</param>
     /// <param name="name">The name of the first version, for example <c>password</c>.</param>
-    /// <returns>True if the names are equal, or if only the number of a version follows.</returns>
+    /// <returns>True if the names are equal or differ only by a version suffix.</returns>
     public static bool HasNameOf(string objectName, string name)
     {
         ArgumentNullException.ThrowIfNull(objectName);
@@ -94,25 +95,25 @@ public readonly record struct DataVersion(string Name, int Number)
             );
     }
 
-    /// <summary>Gets the prefix of the names of all versions except the first.</summary>
+    /// <summary>Gets the name prefix shared by all versions after the first.</summary>
     /// <param name="name">The name of the first version.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetNamePrefix(string name) => name + Separator;
 
-    /// <summary>Checks whether the labels of a version match the name of its object.</summary>
+    /// <summary>Checks whether an object's version labels are consistent with its name.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
-    /// <returns>True also for an object without the labels.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <returns>True if the labels match or are absent.</returns>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsValid(Annotations? annotations) =>
         annotations is null
         || (!annotations.Labels.ContainsKey(NameLabel) && !annotations.Labels.ContainsKey(NumberLabel))
         || (ReadLabels(annotations) is { } version && version.IsNameOf(annotations));
 
-    /// <summary>Sets the name and the labels of the object that contains this version.</summary>
-    /// <param name="annotations">The annotations of a new secret or config. They change in place.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Sets an object's name and labels to identify it as this version.</summary>
+    /// <param name="annotations">The annotations of a new secret or config, modified in place.</param>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ApplyTo(Annotations annotations)
     {
@@ -168,13 +169,13 @@ public readonly record struct DataVersion(string Name, int Number)
         }
     }
 
-    /// <summary>Gets the service label that follows a secret or config.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the label that makes a service follow the latest version of a secret or config.</summary>
+    /// <remarks>Intended only for use by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string GetFollowLabel(ResourceType type, string name) => LatestVersions.GetPrefix(type) + name;
 
-    // The clocks of two managers can differ, but the positions in the log cannot: an object whose last write is older than the creation of
-    // another object was created earlier. The position of the creation is known only if the other object never changed.
+    // Prefer log order to timestamps, since manager clocks can be skewed: an object last written before another was created must be the
+    // older one. The other object's creation index is known only if it has never been updated.
     private static bool IsCreatedAfter(IStoreObject first, IStoreObject other)
     {
         if (first.Meta is not { } firstMeta || other.Meta is not { } otherMeta)

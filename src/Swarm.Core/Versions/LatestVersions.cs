@@ -5,30 +5,30 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// The labels of a service that follows the latest version of secrets and configs. After a new version was created, the managers update the
-/// service. Without a label, the service keeps its version. Thread-safe.
+/// The labels that make a service follow the latest version of a secret or config. Managers update labeled services whenever a new version
+/// is created; other services stay pinned. Thread-safe.
 /// </summary>
-/// <remarks>SwarmKit's API has no field for this setting. Managers that do not know the labels keep them.</remarks>
+/// <remarks>Labels are used because SwarmKit's API has no field for this. Managers that don't recognize them preserve them.</remarks>
 internal static class LatestVersions
 {
-    /// <summary>The start of the label for a secret. The name of its first version follows. The value is <see cref="Value"/>.</summary>
+    /// <summary>The label prefix for secrets, followed by the first version's name. The label's value is <see cref="Value"/>.</summary>
     internal const string SecretPrefix = "swarm.ext.v1.secret.";
 
-    /// <summary>The start of the label for a config. The name of its first version follows. The value is <see cref="Value"/>.</summary>
+    /// <summary>The label prefix for configs, followed by the first version's name. The label's value is <see cref="Value"/>.</summary>
     internal const string ConfigPrefix = "swarm.ext.v1.config.";
 
-    /// <summary>The value of the labels.</summary>
+    /// <summary>The only valid label value.</summary>
     public const string Value = "latest";
 
-    /// <summary>Gets whether a label of a service belongs to this setting.</summary>
-    /// <param name="label">The name of the label.</param>
-    /// <returns>True for the labels of secrets and configs.</returns>
+    /// <summary>Checks whether a service label is a follow-latest label.</summary>
+    /// <param name="label">The label key.</param>
+    /// <returns>True if the key has the secret or config prefix.</returns>
     internal static bool IsLabel(string label) =>
         label.StartsWith(SecretPrefix, StringComparison.Ordinal) || label.StartsWith(ConfigPrefix, StringComparison.Ordinal);
 
-    /// <summary>Validates the labels of a service.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
-    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid name or value. The message says what is valid.</exception>
+    /// <summary>Validates a service's follow-latest labels.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
+    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid key or value.</exception>
     internal static void Validate(Annotations? annotations)
     {
         if (annotations is null)

@@ -8,26 +8,28 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads the history of a service: the specs that it had. Each spec is a revision with a number. Thread-safe.</summary>
+/// <summary>Reads a service's history, in which each spec is a numbered revision. Thread-safe.</summary>
 /// <remarks>
-/// Managers store the revisions as resources when a service changes. A service object itself contains only the current and the previous
-/// spec. So these two are part of the history, too, if no resource has them, for example because a SwarmKit manager changed the service.
+/// Managers store a revision as a resource when a service changes. The current and previous specs on the service object are included in the
+/// history even if they have no resource, for example because a SwarmKit manager made the change.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ServiceRevisions
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.service-revision";
 
-    /// <summary>The maximum size of a spec in the history, in bytes: 64 KiB. The history contains larger specs only as numbers.</summary>
+    /// <summary>
+    /// The maximum size of a stored spec, in bytes (64 KiB). Larger specs get a revision number, but their content is omitted.
+    /// </summary>
     public const int MaxSpecBytes = 64 * 1024;
 
-    /// <summary>Gets the start of the names of all resources with revisions of a service.</summary>
-    /// <returns>The prefix. The number of the revision follows.</returns>
+    /// <summary>Gets the name prefix shared by a service's revision resources.</summary>
+    /// <returns>The prefix, to which the revision number is appended.</returns>
     public static string GetNamePrefix(string serviceId) => $"{Kind}.{serviceId}.";
 
-    /// <summary>Gets the id of the service whose revision a resource contains.</summary>
-    /// <returns>The id. Null if the resource has an unexpected name.</returns>
+    /// <summary>Gets the ID of the service that a revision resource belongs to.</summary>
+    /// <returns>The ID, or null if the resource name is not in the expected format.</returns>
     public static string? GetServiceId(Resource resource)
     {
         string name = resource.Annotations?.Name ?? "";
@@ -35,8 +37,8 @@ public static class ServiceRevisions
         return name.StartsWith(Kind + ".", StringComparison.Ordinal) && end > Kind.Length ? name[(Kind.Length + 1)..end] : null;
     }
 
-    /// <summary>Gets the revision that a resource contains.</summary>
-    /// <returns>The revision. Null if the resource does not contain a revision.</returns>
+    /// <summary>Parses the revision stored in a resource.</summary>
+    /// <returns>The revision, or null if the resource does not contain one.</returns>
     public static ServiceRevision? Read(Resource resource)
     {
         try
@@ -51,9 +53,9 @@ public static class ServiceRevisions
         }
     }
 
-    /// <summary>Gets the complete history of a service.</summary>
-    /// <param name="stored">The revisions in its resources, in any order.</param>
-    /// <returns>The revisions, ordered by number. One of them has the current spec: see <see cref="FindCurrent"/>.</returns>
+    /// <summary>Builds a service's full history, adding its current and previous specs if they are missing.</summary>
+    /// <param name="stored">The stored revisions, in any order.</param>
+    /// <returns>The revisions, ordered by number. Use <see cref="FindCurrent"/> to find the current one.</returns>
     public static IReadOnlyList<ServiceRevision> Complete(Service service, IEnumerable<ServiceRevision> stored)
     {
         List<ServiceRevision> all = [.. stored.OrderBy(static r => r.Number)];
@@ -73,22 +75,22 @@ public static class ServiceRevisions
         return all;
     }
 
-    /// <summary>Finds the revision with the current spec of a service.</summary>
-    /// <returns>The revision. Null if the history does not belong to this version of the service.</returns>
+    /// <summary>Finds the revision that matches a service's current spec.</summary>
+    /// <returns>The revision, or null if the history is out of sync with the service.</returns>
     public static ServiceRevision? FindCurrent(Service service, IReadOnlyList<ServiceRevision> history) =>
         Find(history, Redact(service.Spec), service.SpecVersion?.Index ?? 0);
 
-    /// <summary>Finds the revision with the previous spec of a service. A rollback without a number returns to it.</summary>
-    /// <returns>The revision. Null if the service has no previous spec.</returns>
+    /// <summary>Finds the revision that matches a service's previous spec, which is the default rollback target.</summary>
+    /// <returns>The revision, or null if the service has no previous spec.</returns>
     public static ServiceRevision? FindPrevious(Service service, IReadOnlyList<ServiceRevision> history) =>
         service.PreviousSpec is { } previous ? Find(history, Redact(previous), service.PreviousSpecVersion?.Index ?? 0) : null;
 
     /// <summary>
-    /// Removes the parts of a spec that the history must not contain: the credentials for registries, the trace of the call that wrote
-    /// the spec, and the number that scaling chose. With the last two, equal specs would differ.
+    /// Strips what must not be kept in the history: registry credentials, the caller's trace context and the replica count chosen by the
+    /// autoscaler. The last two would make otherwise identical specs differ.
     /// </summary>
     /// <param name="spec">The spec, or null.</param>
-    /// <returns>The spec itself, or a copy.</returns>
+    /// <returns>A redacted copy, or the original if there is nothing to strip.</returns>
     public static ServiceSpec? Redact(ServiceSpec? spec)
     {
         spec = ScaledReplicas.WithoutChosen(spec);
@@ -125,7 +127,7 @@ public static class ServiceRevisions
         all.Add(missing);
     }
 
-    // If a client writes a spec again without a change, only the version of the spec changes.
+    // Fall back to comparing content, because resubmitting an unchanged spec still bumps its version.
     private static ServiceRevision? Find(IReadOnlyList<ServiceRevision> all, ServiceSpec? redacted, ulong version) =>
         all.LastOrDefault(r => r.SpecVersion == version) ?? all.LastOrDefault(r => r.Spec is not null && r.Spec.Equals(redacted));
 }

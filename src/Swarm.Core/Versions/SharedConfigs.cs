@@ -3,12 +3,10 @@ using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Marks the configs that applications can use as a source of their configuration.</summary>
+/// <summary>Marks configs that applications can use as a configuration source.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SharedConfigs
 {
-    /// <summary>
-    /// The label of a config. With the value <c>true</c>, each node can read the config, also without a task that uses it.
-    /// </summary>
+    /// <summary>A config label that, when <c>true</c>, lets any node read the config even if none of its tasks use it.</summary>
     public const string Label = "swarm.ext.v1.shared";
 }

@@ -11,29 +11,33 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads where the data of slots is. The managers store one resource for each slot and local volume. Thread-safe.</summary>
-/// <remarks>The id of a resource has the name of the service. So a stack that is removed and deployed again finds its data.</remarks>
+/// <summary>
+/// Reads the records of which node holds each slot's data. Managers store one resource per slot and local volume. Thread-safe.
+/// </summary>
+/// <remarks>Records are keyed by service name so that a stack finds its data after being removed and redeployed.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DataLocationRecords
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.data-location";
 
-    // The label of a task with the volumes that must exist before it starts, separated by spaces.
+    // Task label: a space-separated list of volumes that must exist before the task starts.
     private const string ExpectedLabel = "swarm.ext.v1.expected-volumes";
 
-    // The label with NAME=IDENTITY for the same volumes.
+    // Task label: NAME=IDENTITY pairs for the same volumes.
     private const string ExpectedIdentitiesLabel = "swarm.ext.v1.expected-volume-identities";
 
-    /// <summary>Gets the volumes that the node of a task must not create: if one is missing, the node rejects the task.</summary>
-    /// <remarks>The leader knows only the last report of the node. Since then, the machine can have started without the disk of its engine.</remarks>
+    /// <summary>Gets the volumes that must already exist. If one is missing, the node rejects the task instead of creating it.</summary>
+    /// <remarks>
+    /// The leader's view may be stale: since its last report, the node may have rebooted without the container engine's disk.
+    /// </remarks>
     public static string[] GetExpectedVolumes(ClusterTask task) => LabelValues.Find(task.Annotations, ExpectedLabel)?.Split(' ') ?? [];
 
-    /// <summary>Gets the identity that an expected volume must have. Empty if it is unknown.</summary>
+    /// <summary>Gets the required identity of an expected volume, or an empty string if unknown.</summary>
     public static string GetExpectedIdentity(ClusterTask task, string volume) =>
         VolumeIdentity.Find(LabelValues.Find(task.Annotations, ExpectedIdentitiesLabel)?.Split(' ') ?? [], volume);
 
-    /// <summary>Creates a copy of a task that expects the volumes of some locations.</summary>
+    /// <summary>Returns a copy of the task that expects the volumes at the given locations.</summary>
     public static ClusterTask WithExpectedVolumes(ClusterTask task, IReadOnlyList<DataLocation> locations)
     {
         Annotations annotations = task.Annotations?.Clone() ?? new Annotations();
@@ -42,11 +46,11 @@ public static class DataLocationRecords
         return task.WithAnnotations(annotations);
     }
 
-    /// <summary>Finds the location of a volume that a task only reads: that of the services that write to it.</summary>
-    /// <param name="source">The name of the volume in the spec.</param>
+    /// <summary>Locates a volume that a task mounts read-only by looking up the services that write to it.</summary>
+    /// <param name="source">The volume name as it appears in the spec.</param>
     /// <param name="services">All services.</param>
-    /// <param name="find">Finds a resource by its id.</param>
-    /// <returns>Null if no service stays with this volume, or if they stay on several nodes.</returns>
+    /// <param name="find">Looks up a resource by ID.</param>
+    /// <returns>The location, or null if no writer is pinned to the volume or the writers are on different nodes.</returns>
     public static DataLocation? FindWritten(ClusterTask task, string source, IEnumerable<Service> services, Func<string, Resource?> find)
     {
         DataLocation[] locations =
@@ -62,29 +66,32 @@ public static class DataLocationRecords
         return locations.DistinctBy(static l => l.NodeId).Count() == 1 ? locations[0] : null;
     }
 
-    /// <summary>Gets the slot of a service or a batch job with one replica.</summary>
+    /// <summary>Gets the slot used by a single-replica service or batch job.</summary>
     public static ulong GetFirstSlot(ServiceSpec service) => service.ReplicatedJob is null ? 1UL : 0;
 
-    /// <summary>Gets the start of the ids and names of all resources of a service. Null selects all services.</summary>
+    /// <summary>Gets the ID and name prefix for a service's records, or for all records if the service is null.</summary>
     public static string GetPrefix(string? service) => service is null ? "data/" : $"data/{service}/";
 
-    /// <summary>Gets the id of a resource. It is also its name.</summary>
+    /// <summary>Gets a record's resource ID, which is also its name.</summary>
     public static string GetId(ServiceSpec service, ClusterTask task, string source) =>
         GetId(service.Annotations.Name, GetSlot(service, task, source), source);
 
-    /// <summary>Gets the id of the resource for a slot of the service with a name.</summary>
+    /// <summary>Gets the resource ID for the given service name, slot and volume.</summary>
     public static string GetId(string name, ulong slot, string source)
     {
-        // Names in the store ignore case, but names of volumes do not.
+        // Hash the name because store names are case-insensitive, whereas volume names are case-sensitive.
         string volume = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{name}/{source}")).AsSpan(0, 8));
         return string.Create(CultureInfo.InvariantCulture, $"{GetPrefix(name)}{slot}/{volume}");
     }
 
-    /// <summary>Gets the slot under which the location of a task is stored. The only replica of a service can have any number.</summary>
+    /// <summary>
+    /// Gets the slot that a task's location is stored under. A sole replica may occupy any slot, so it maps to 1 unless the volume name is
+    /// templated.
+    /// </summary>
     public static ulong GetSlot(ServiceSpec service, ClusterTask task, string source) =>
         service.Replicated?.Replicas == 1 && !LocalVolumes.HasTemplate(source) ? 1 : task.Slot;
 
-    /// <summary>Gets the content of a resource. Null if there is no such content.</summary>
+    /// <summary>Parses the location stored in a resource, or returns null if there is none.</summary>
     public static DataLocation? Read(Resource? resource)
     {
         try
@@ -97,14 +104,14 @@ public static class DataLocationRecords
         }
     }
 
-    /// <summary>Gets whether a node with another id is the machine of a location, for example after a restore.</summary>
-    /// <remarks>The id of the engine is not enough: all machines from one disk image have the same id.</remarks>
+    /// <summary>Checks whether a node is the location's machine rejoining under a new ID, for example after a restore.</summary>
+    /// <remarks>The engine ID alone is not enough, because machines cloned from one disk image share it.</remarks>
     public static bool HasJoinedAgainAs(DataLocation location, Node node)
     {
         bool hasSameName = location.Hostname == node.Description?.Hostname;
         if (location.EngineId.Length == 0)
         {
-            // The former node had Docker's own agent.
+            // The original node ran Docker's agent, so no engine ID was recorded.
             return hasSameName && EngineVolumes.Has(node, location.Volume) == true;
         }
 
@@ -114,7 +121,7 @@ public static class DataLocationRecords
             && (EngineVolumes.Has(node, location.Volume) ?? hasSameName);
     }
 
-    /// <summary>Gets whether the node of a location has reported that the volume no longer exists.</summary>
+    /// <summary>Checks whether the location's node has reported that the volume no longer exists.</summary>
     public static bool IsDeleted(DataLocation location, Node node)
     {
         bool hasOtherEngine = location.EngineId.Length > 0 && location.EngineId != EngineVolumes.GetEngineId(node);
@@ -122,7 +129,7 @@ public static class DataLocationRecords
         return isMissing && (location.WasReported || hasOtherEngine);
     }
 
-    /// <summary>Gets whether a node reports another volume with the name of a location.</summary>
+    /// <summary>Checks whether the node reports a different volume under the recorded name.</summary>
     public static bool IsReplaced(DataLocation location, Node node) =>
         VolumeIdentity.Differ(location.Identity, EngineVolumes.GetIdentity(node, location.Volume));
 }

@@ -5,17 +5,17 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Decides which tasks have data on the disk of their node, and which of them must stay there. Pure functions.</summary>
+/// <summary>Pure functions that determine which tasks keep data on local disk and which of those are pinned to their node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LocalVolumes
 {
-    /// <summary>The label of a service that replaces the rule of <see cref="MustStay"/>: <c>true</c> or <c>false</c>.</summary>
+    /// <summary>The service label (<c>true</c> or <c>false</c>) that overrides the default behavior of <see cref="MustStay"/>.</summary>
     public const string StayLabel = "swarm.data.stay";
 
-    /// <summary>The name of the driver.</summary>
+    /// <summary>The name of the local volume driver.</summary>
     public const string Driver = "local";
 
-    /// <summary>Gets the writable, named volumes of the driver <c>local</c>. The names can contain templates.</summary>
+    /// <summary>Gets the writable named volumes that use the <c>local</c> driver. Names may contain templates.</summary>
     public static IReadOnlyList<string> GetSources(TaskSpec? spec)
     {
         if (spec?.Container?.Mounts is not { Count: > 0 } mounts)
@@ -26,7 +26,7 @@ public static class LocalVolumes
         return [.. mounts.Where(static m => !m.Readonly && IsLocal(m)).Select(static m => m.Source).Distinct()];
     }
 
-    /// <summary>Gets the named volumes of the driver <c>local</c> that a task only reads, and that another service can write.</summary>
+    /// <summary>Gets the named <c>local</c> volumes that a task mounts read-only and that another service could write to.</summary>
     public static IReadOnlyList<string> GetReadSources(TaskSpec? spec)
     {
         if (spec?.Container?.Mounts is not { Count: > 0 } mounts)
@@ -38,24 +38,24 @@ public static class LocalVolumes
         return [.. read.Except(GetSources(spec))];
     }
 
-    /// <summary>Gets the volumes of <see cref="GetReadSources"/> whose writer the tasks of a service follow.</summary>
+    /// <summary>Gets the volumes from <see cref="GetReadSources"/> for which the service's tasks are colocated with the writer.</summary>
     public static IReadOnlyList<string> GetFollowed(ServiceSpec service, TaskSpec? task) =>
         MayLoseData(service.Annotations) || service.Global is not null || service.GlobalJob is not null ? [] : GetReadSources(task);
 
-    /// <summary>Gets whether a name means the same volume in each service.</summary>
+    /// <summary>Checks whether a name resolves to the same volume in every service.</summary>
     public static bool IsShareable(string source) => !source.Contains(".Service.", StringComparison.Ordinal);
 
-    /// <summary>Gets whether the labels of a service say that its files are only a cache.</summary>
+    /// <summary>Checks whether a service's labels mark its data as disposable.</summary>
     public static bool MayLoseData(Annotations? service) => LabelValues.Find(service, StayLabel) == "false";
 
-    /// <summary>Gets whether a volume of the driver <c>local</c> with these options keeps its data on the disk of its node.</summary>
+    /// <summary>Checks whether a <c>local</c> volume with these driver options is backed by the node's disk.</summary>
     public static bool IsOnDisk(IDictionary<string, string>? options) =>
         options is null
         || !options.TryGetValue("type", out string? type)
         || type is not ("nfs" or "nfs4" or "cifs" or "smb3" or "ceph" or "glusterfs" or "tmpfs");
 
-    /// <summary>Gets whether a task can run only on the node that has a volume. Otherwise, this node is only preferred.</summary>
-    /// <remarks>Replicas that use one name on several nodes cannot depend on one content.</remarks>
+    /// <summary>Checks whether a task requires, rather than just prefers, the node that holds its volume.</summary>
+    /// <remarks>Replicas that share a volume name get a separate volume on each node, so they can't depend on any one copy.</remarks>
     public static bool MustStay(ServiceSpec service, string source) =>
         LabelValues.Find(service.Annotations, StayLabel) switch
         {
@@ -64,7 +64,7 @@ public static class LocalVolumes
             _ => HasOneReplica(service) || HasTemplate(source),
         };
 
-    /// <summary>Gets the names of the volumes because of which a task cannot leave its node.</summary>
+    /// <summary>Gets the names of the volumes that pin a task to its node.</summary>
     public static IReadOnlyList<string> GetBinding(ServiceSpec service, ClusterTask task, Node node) =>
         [
             .. from source in GetSources(task.Spec)
@@ -76,7 +76,7 @@ public static class LocalVolumes
                 .Intersect(DataLocationRecords.GetExpectedVolumes(task)),
         ];
 
-    /// <summary>Gets the name that a volume of a task has on a node.</summary>
+    /// <summary>Expands any template in a volume name for the given task and node.</summary>
     public static string GetName(string source, ClusterTask task, Node node)
     {
         try
@@ -89,10 +89,10 @@ public static class LocalVolumes
         }
     }
 
-    /// <summary>Gets whether the name of a volume contains a template.</summary>
+    /// <summary>Checks whether a volume name contains a template.</summary>
     public static bool HasTemplate(string source) => source.Contains("{{", StringComparison.Ordinal);
 
-    /// <summary>Gets whether a service or a batch job has at most one slot.</summary>
+    /// <summary>Checks whether a service or batch job has at most one slot.</summary>
     public static bool HasOneReplica(ServiceSpec service) => (service.Replicated?.Replicas ?? service.ReplicatedJob?.TotalCompletions) <= 1;
 
     internal static void Validate(Annotations? annotations)
@@ -109,7 +109,7 @@ public static class LocalVolumes
             return false;
         }
 
-        // With these fields in its name, each task gets a new volume.
+        // These placeholders give every task a fresh volume.
         if (mount.Source.Contains(".Task.ID", StringComparison.Ordinal) || mount.Source.Contains(".Task.Name", StringComparison.Ordinal))
         {
             return false;

@@ -5,24 +5,24 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads and writes the cluster volumes of tasks. Thread-safe.</summary>
+/// <summary>Reads and writes a task's cluster volumes. Thread-safe.</summary>
 /// <remarks>
-/// Containers request volumes with mounts of the type CLUSTER, and <c>volumes</c> of the task has the result, as in SwarmKit. Other tasks
-/// request volumes with resource references, and a label has the result. SwarmKit's managers fail if a task without a container has
-/// <c>volumes</c>. They keep the label.
+/// As in SwarmKit, container tasks request volumes through CLUSTER mounts, and assignments go in the task's <c>volumes</c> field. Other
+/// tasks use resource references, and their assignments go in a label. SwarmKit managers preserve the label, but would fail on a
+/// non-container task that has <c>volumes</c>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskVolumes
 {
-    /// <summary>The label with the volumes of a task that is not a container: <c>ID=SOURCE</c>, separated by commas.</summary>
+    /// <summary>The label that lists a non-container task's volumes as comma-separated <c>ID=SOURCE</c> pairs.</summary>
     internal const string Label = "swarm.ext.v1.volumes";
 
-    /// <summary>The first characters of a source that is a group of volumes.</summary>
+    /// <summary>The prefix that marks a source as a volume group.</summary>
     public const string GroupPrefix = "group:";
 
     /// <summary>Gets the volumes that a task needs.</summary>
-    /// <param name="spec">The spec of the task, or null.</param>
-    /// <returns>The volumes, in the order of the spec.</returns>
+    /// <param name="spec">The task spec, or null.</param>
+    /// <returns>The requested volumes, in spec order.</returns>
     public static IReadOnlyList<VolumeRequest> GetRequests(TaskSpec? spec) =>
         spec switch
         {
@@ -42,7 +42,7 @@ public static class TaskVolumes
         };
 
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
-    /// <returns>The volumes. Empty if the task needs none or has no node yet.</returns>
+    /// <returns>The volumes, or an empty list if the task needs none or hasn't been scheduled yet.</returns>
     public static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -60,8 +60,8 @@ public static class TaskVolumes
     }
 
     /// <summary>Creates a copy of a task with the volumes that the scheduler selected.</summary>
-    /// <param name="task">The task. It does not change.</param>
-    /// <param name="volumes">The volumes, in the order of <see cref="GetRequests"/>.</param>
+    /// <param name="task">The task to copy.</param>
+    /// <param name="volumes">The volumes, in the same order as <see cref="GetRequests"/>.</param>
     /// <returns>The copy.</returns>
     public static ClusterTask WithSelectedVolumes(this ClusterTask task, IReadOnlyList<VolumeAttachment> volumes)
     {

@@ -5,19 +5,19 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads and changes the stored objects of cluster volumes. Thread-safe.</summary>
+/// <summary>Helpers for reading and updating stored cluster volumes. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class VolumeObjects
 {
     /// <summary>
-    /// The label with the reason why a volume could not be created or deleted yet. SwarmKit's API has no field for it, and its managers keep
+    /// The label that records why a volume could not be created or deleted. SwarmKit's API has no field for this, but its managers preserve
     /// the label.
     /// </summary>
     internal const string ProblemLabel = "swarm.ext.v1.problem";
 
-    /// <summary>Sets the reason why a volume could not be created or deleted yet.</summary>
-    /// <param name="volume">The volume. It does not change.</param>
-    /// <param name="problem">The reason. Empty removes the label.</param>
+    /// <summary>Records why a volume could not be created or deleted.</summary>
+    /// <param name="volume">The volume, which is not modified.</param>
+    /// <param name="problem">The reason, or an empty string to clear it.</param>
     /// <returns>A copy, or the volume itself if nothing changes.</returns>
     public static Volume WithProblem(this Volume volume, string problem)
     {
@@ -37,9 +37,9 @@ public static class VolumeObjects
         return volume.WithSpec(spec.WithAnnotations(annotations.WithLabels(labels)));
     }
 
-    /// <summary>Gets how far a volume is available on a node.</summary>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <returns>The status. Null if the node does not use the volume.</returns>
+    /// <summary>Gets a volume's publish status on a node.</summary>
+    /// <param name="nodeId">The node ID.</param>
+    /// <returns>The status, or null if the node is not using the volume.</returns>
     public static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)
     {
         foreach (VolumePublishStatus status in volume.PublishStatus)
@@ -53,10 +53,10 @@ public static class VolumeObjects
         return null;
     }
 
-    /// <summary>Sets the status of a volume on one node.</summary>
-    /// <param name="volume">The volume. It does not change.</param>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <param name="status">The new status. Null removes it.</param>
+    /// <summary>Returns a copy of a volume with its publish status updated for one node.</summary>
+    /// <param name="volume">The volume to copy.</param>
+    /// <param name="nodeId">The node ID.</param>
+    /// <param name="status">The new status, or null to remove it.</param>
     /// <returns>The copy.</returns>
     public static Volume WithStatus(this Volume volume, string nodeId, VolumePublishStatus? status)
     {
@@ -78,10 +78,10 @@ public static class VolumeObjects
         return volume.WithPublishStatus(statuses);
     }
 
-    /// <summary>Gets whether a node is in the part of the topology in which a volume is available.</summary>
-    /// <param name="accessible">The parts in which the volume is available. Empty means everywhere.</param>
-    /// <param name="node">The position of the node. Null if the plugin on the node did not report it.</param>
-    /// <returns>True if one of the parts contains the node.</returns>
+    /// <summary>Checks whether a volume is accessible from a node's topology.</summary>
+    /// <param name="accessible">The topologies the volume is accessible from. An empty list means everywhere.</param>
+    /// <param name="node">The node's topology, or null if its plugin did not report one.</param>
+    /// <returns>True if any topology matches the node, or if either side is unspecified.</returns>
     public static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node) =>
         node is null
         || accessible.Count == 0

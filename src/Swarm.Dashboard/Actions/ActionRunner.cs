@@ -12,9 +12,9 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Creates previews of actions, and executes actions. Thread-safe.</summary>
-/// <param name="client">Calls the managers.</param>
-/// <param name="images">Reads the digests of images.</param>
+/// <summary>Previews and executes dashboard actions. Thread-safe.</summary>
+/// <param name="client">The cluster client.</param>
+/// <param name="images">Resolves image digests.</param>
 internal sealed class ActionRunner(SwarmClient client, ImageResolver images, TimeProvider time)
 {
     private const string Changed = "the object has changed since the preview. Check the new preview, and confirm it again";
@@ -22,14 +22,14 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     private readonly WorkActions _work = new(client);
     private readonly SandboxActions _sandboxes = new(client.Sandboxes);
 
-    /// <summary>Gets the effects of an action. Changes nothing.</summary>
-    /// <exception cref="SwarmException">The action is not possible, or a call failed.</exception>
+    /// <summary>Describes an action's effects without applying it.</summary>
+    /// <exception cref="SwarmException">The action cannot be performed, or a manager call failed.</exception>
     public async Task<ActionPreview> PreviewAsync(ActionRequest request, CancellationToken cancellationToken) =>
         (await PlanWorkAsync(request, cancellationToken))?.Preview ?? (await PlanAsync(request, cancellationToken)).Preview;
 
     /// <summary>Executes an action. For services and nodes, the managers record its origin.</summary>
     /// <exception cref="SwarmException">
-    /// OutOfSequence: the object has changed since the preview. Other codes: the action is not possible, or a call failed.
+    /// The object has changed since the preview (OutOfSequence), the action cannot be performed, or a manager call failed.
     /// </exception>
     public async Task<ActionResult> RunAsync(ActionRequest request, CallOrigin origin, CancellationToken cancellationToken)
     {
@@ -120,7 +120,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         return plan with { Preview = plan.Preview with { Warnings = [.. plan.Preview.Warnings, .. risks.Select(static r => r + ".")] } };
     }
 
-    // The nodes may be able to use a registry that this program cannot reach. They can also have the image already.
+    // Tolerate registry failures: the nodes may reach a registry that this process can't, or may already have the image.
     private async Task<PlannedAction> PlanImageAsync(ServiceActions service, string? image, CancellationToken cancellationToken)
     {
         if (string.IsNullOrEmpty(image))
@@ -157,11 +157,11 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 }
 
 /// <summary>An action with its preview. Immutable.</summary>
-/// <param name="Request">The request for the managers. It contains the version of the object in the preview.</param>
-/// <param name="Result">The text after the managers have accepted the request.</param>
+/// <param name="Request">The request to send to the managers, including the object version that was previewed.</param>
+/// <param name="Result">The message to show once the request is accepted.</param>
 internal sealed record PlannedAction(ActionPreview Preview, IMessage Request, string Result);
 
-/// <summary>The state of the cluster from which a preview is created. Immutable.</summary>
+/// <summary>An immutable snapshot of cluster state, used to build a preview.</summary>
 internal sealed record ClusterSnapshot(
     IReadOnlyList<Node> Nodes,
     IReadOnlyList<Service> Services,
@@ -169,10 +169,10 @@ internal sealed record ClusterSnapshot(
     DateTimeOffset Now
 )
 {
-    /// <summary>Reads the state.</summary>
-    /// <param name="client">Calls the managers.</param>
+    /// <summary>Fetches the current nodes, services and tasks.</summary>
+    /// <param name="client">The cluster client.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">A manager call failed.</exception>
     public static async Task<ClusterSnapshot> ReadAsync(SwarmClient client, DateTimeOffset now, CancellationToken cancellationToken) =>
         new(
             await client.Nodes.ListAsync(cancellationToken: cancellationToken),

@@ -10,7 +10,7 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Plans the changes of one node. Pure.</summary>
+/// <summary>Plans actions on a node without side effects.</summary>
 internal sealed class NodeActions(Node node, ClusterSnapshot state)
 {
     private readonly string _name = NodeRows.NameOf(node);
@@ -32,7 +32,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         );
     }
 
-    /// <summary>Prevents new tasks.</summary>
+    /// <summary>Stops new tasks from being scheduled on the node.</summary>
     /// <exception cref="SwarmException">The node is already paused.</exception>
     public PlannedAction Pause()
     {
@@ -42,7 +42,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"{_name} gets no new tasks.");
     }
 
-    /// <summary>Allows new tasks.</summary>
+    /// <summary>Makes the node available for new tasks.</summary>
     /// <exception cref="SwarmException">The node is already active.</exception>
     public PlannedAction Activate()
     {
@@ -64,8 +64,8 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         );
     }
 
-    /// <summary>Makes the node a manager.</summary>
-    /// <exception cref="SwarmException">The node is already a manager, or will be one.</exception>
+    /// <summary>Promotes the node to manager.</summary>
+    /// <exception cref="SwarmException">The node is already a manager or is being promoted.</exception>
     public PlannedAction Promote()
     {
         Require(_spec.DesiredRole != NodeRole.Manager, "is already a manager, or becomes one");
@@ -93,8 +93,8 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         );
     }
 
-    /// <summary>Makes the node a worker.</summary>
-    /// <exception cref="SwarmException">The node is no manager, or it is the last manager.</exception>
+    /// <summary>Demotes the node to worker.</summary>
+    /// <exception cref="SwarmException">The node is not a manager, or is the last one.</exception>
     public PlannedAction Demote()
     {
         Require(_spec.DesiredRole == NodeRole.Manager, "is not a manager");

@@ -15,13 +15,13 @@ using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Plans the changes of one service. Pure.</summary>
+/// <summary>Plans actions on a service without side effects.</summary>
 internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 {
     private readonly string _name = ServiceRows.NameOf(service);
 
-    /// <summary>Changes the number of tasks.</summary>
-    /// <exception cref="SwarmException">The service has no number of tasks, or has this number already.</exception>
+    /// <summary>Changes the replica count.</summary>
+    /// <exception cref="SwarmException">The service is not replicated, or already has this replica count.</exception>
     public PlannedAction Scale(ulong replicas)
     {
         if (service.Spec.Replicated is not { } current)
@@ -59,9 +59,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
     /// <summary>Changes the image.</summary>
     /// <param name="image">The image as the user entered it.</param>
-    /// <param name="resolved">The image with its digest. Null if the registry did not respond.</param>
-    /// <param name="problem">The reason why there is no digest.</param>
-    /// <exception cref="SwarmException">The service does not run containers, or has this image already.</exception>
+    /// <param name="resolved">The image with its digest, or null if the registry lookup failed.</param>
+    /// <param name="problem">Why the digest could not be resolved.</param>
+    /// <exception cref="SwarmException">The service does not run containers, or already uses this image.</exception>
     public PlannedAction ChangeImage(string image, ResolvedImage? resolved, string problem)
     {
         if (service.Spec.Task?.Container is null)
@@ -96,7 +96,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         return Plan($"Update {_name} to {image}?", "Update the image", effects, warnings, spec, result);
     }
 
-    /// <summary>Replaces all tasks, with the same settings.</summary>
+    /// <summary>Replaces all tasks without changing their settings.</summary>
     public PlannedAction Restart()
     {
         ServiceSpec spec = service.Spec.Clone();
@@ -106,14 +106,14 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         AddReplacements(spec, spec.Update, effects, warnings, isForced: true);
         PlannedAction plan = Plan($"Restart {_name}?", "Restart", effects, warnings, spec, $"The restart of {_name} has started.");
 
-        // The only difference is a counter, which says nothing to the user.
+        // Hide the diff: only the ForceUpdate counter changes, which means nothing to the user.
         return plan with
         {
             Preview = plan.Preview with { Changes = [] },
         };
     }
 
-    /// <summary>Continues an update after its canaries.</summary>
+    /// <summary>Promotes the canaries so that the update can proceed.</summary>
     /// <exception cref="SwarmException">The service has no canaries.</exception>
     public PlannedAction Promote()
     {
@@ -131,7 +131,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         }
         else
         {
-            // The canaries run all the time, so there is no interruption to warn about.
+            // The canaries keep running throughout, so there is no downtime to warn about.
             UpdateEffects.Add(_name, service.Spec.Update, old, effects, warnings: []);
         }
 
@@ -151,9 +151,9 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         );
     }
 
-    /// <summary>Returns to earlier settings.</summary>
-    /// <param name="revision">The revision. Null for the settings before the last update.</param>
-    /// <exception cref="SwarmException">There are no such settings, or the service has them already.</exception>
+    /// <summary>Rolls the service back to an earlier spec.</summary>
+    /// <param name="revision">The target revision, or null for the previous spec.</param>
+    /// <exception cref="SwarmException">The target spec is unavailable or is already in use.</exception>
     public PlannedAction RollBack(ServiceRevision? revision)
     {
         ServiceSpec before = ServiceRevisions.Redact(service.Spec)!;
@@ -187,7 +187,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         ulong? then = after.Replicated?.Replicas;
         if (now != then && (now == 0 || then == 0))
         {
-            // No task stays or is replaced.
+            // Scaling to or from zero leaves no tasks to keep or replace.
         }
         else if (Equals(after.Task, before.Task) && Equals(after.Endpoint, before.Endpoint))
         {
@@ -242,7 +242,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         string result
     )
     {
-        // The managers use the same rules. Without this check, a user would see the error only after the confirmation.
+        // Run the managers' validation now so that the user sees errors before confirming.
         SpecValidator.Validate(spec);
         Canaries.Check(spec, service);
         if (Canaries.GetCount(spec) is > 0 and var canaries && !spec.HasSameTasks(service.Spec))
@@ -269,7 +269,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         );
     }
 
-    // Adds the effects of another number of tasks. Adds nothing if the number stays the same, and for services without a number.
+    // Describes the effects of a change in replica count, if any.
     private void AddScaling(ServiceSpec after, List<string> effects, List<string> warnings)
     {
         if (service.Spec.Replicated?.Replicas is not { } before || after.Replicated?.Replicas is not { } replicas || replicas == before)
@@ -324,7 +324,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         }
     }
 
-    // With fewer replicas than tasks, the other tasks stop without a replacement.
+    // Tasks in excess of the new replica count are stopped rather than replaced.
     private void AddReplacements(
         ServiceSpec after,
         UpdateConfig? config,

@@ -6,12 +6,12 @@ using Action = Swarm.Api.UpdateConfig.Types.FailureAction;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Describes how the managers replace the tasks of a service after a change. Pure.</summary>
+/// <summary>Describes how an update will replace a service's tasks.</summary>
 internal static class UpdateEffects
 {
-    /// <summary>Adds the effects and the risks of an update.</summary>
-    /// <param name="name">The name of the service.</param>
-    /// <param name="config">The settings of the update or rollback. Null for the defaults.</param>
+    /// <summary>Adds the effects and risks of an update to the given lists.</summary>
+    /// <param name="name">The service name.</param>
+    /// <param name="config">The update or rollback settings, or null for the defaults.</param>
     /// <param name="tasks">The number of tasks to replace.</param>
     /// <param name="effects">Receives the effects.</param>
     /// <param name="warnings">Receives the risks.</param>

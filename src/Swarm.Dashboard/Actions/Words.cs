@@ -3,17 +3,17 @@ using System.Globalization;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Creates parts of sentences. Pure.</summary>
+/// <summary>Formats counts and lists for user-facing messages.</summary>
 internal static class Words
 {
-    // More names would make a sentence too long.
+    // Keeps sentences to a readable length.
     private const int MaxNames = 4;
 
-    /// <summary>Creates a number with its noun. Example: "1 task" or "2 tasks".</summary>
+    /// <summary>Formats a count, such as "1 task" or "2 tasks".</summary>
     public static string Count(long number, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{number:N0} {noun}{(number == 1 ? "" : "s")}");
 
-    /// <summary>Creates a list. Example: "a, b and c". A long list ends with the number of the other items.</summary>
+    /// <summary>Formats a list, such as "a, b and c". Long lists are truncated with "and N others".</summary>
     public static string List(IReadOnlyList<string> items)
     {
         string[] shown =
@@ -23,7 +23,7 @@ internal static class Words
         return shown.Length < 2 ? string.Concat(shown) : $"{string.Join(", ", shown[..^1])} and {shown[^1]}";
     }
 
-    /// <summary>Counts equal names. Example: "2 on node-1 and 1 on node-3". The most frequent names are first.</summary>
+    /// <summary>Formats a count per name, most frequent first, such as "2 on node-1 and 1 on node-3".</summary>
     public static string CountBy(IEnumerable<string> names, string preposition)
     {
         (string Name, int Count)[] groups =

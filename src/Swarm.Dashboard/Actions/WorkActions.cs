@@ -10,12 +10,12 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Actions;
 
-/// <summary>Plans the actions of jobs, queues, keyed work, leader-only work and locks. Thread-safe.</summary>
+/// <summary>Plans actions on jobs, queues, keyed work, leader-only work and locks. Thread-safe.</summary>
 internal sealed class WorkActions(SwarmClient client)
 {
-    /// <summary>Plans an action. Changes nothing.</summary>
-    /// <returns>The plan. Null if this is no action of work.</returns>
-    /// <exception cref="SwarmException">The action is not possible, or a call failed.</exception>
+    /// <summary>Plans an action without applying it.</summary>
+    /// <returns>The plan, or null for other kinds of action.</returns>
+    /// <exception cref="SwarmException">The action cannot be performed, or a manager call failed.</exception>
     public async Task<WorkPlan?> PlanAsync(ActionRequest request, CancellationToken cancellationToken)
     {
         return request.Kind switch
@@ -36,7 +36,7 @@ internal sealed class WorkActions(SwarmClient client)
             _ => null,
         };
 
-        // The JSON can contain null for each text.
+        // Any string in the JSON request may be null.
         Task<Claim> GetClaimAsync() =>
             JobId.TryParse(request.Id, out string? kind, out string? key)
                 ? client.Work.GetClaimAsync(ClaimIds.OfWork(WorkKind.Job, kind), key, cancellationToken)
@@ -63,7 +63,7 @@ internal sealed class WorkActions(SwarmClient client)
     private static void Require(bool condition, Claim claim, string verb) =>
         Require(condition, $"you cannot {verb} {ClaimIds.Describe(claim)}. Its state is '{Texts.Of(claim.State)}'");
 
-    // The numbers of a busy queue change all the time. With them in the version, nobody could confirm an action.
+    // Keep job counts out of the version: on a busy queue they change so often that no confirmation would match.
     private static ActionPreview Preview(WorkSummary kind, string title, string button, string effect, params string[] warnings) =>
         new(title, button, [effect], warnings, [], kind.IsPaused ? "paused" : "active");
 
@@ -155,7 +155,7 @@ internal sealed class WorkActions(SwarmClient client)
         return Plan(preview, client.Schedules.ResumeAsync, schedule.Id, $"{schedule.Id} is no longer paused.");
     }
 
-    // A queue can fail all the time. So the version is the time of the newest failure in the preview, and later failures are not selected.
+    // Jobs may keep failing after the preview, so the version is a cutoff time that excludes later failures.
     private async Task<Selection> SelectAsync(WorkSummary kind, ActionRequest request, CancellationToken cancellationToken)
     {
         bool selectsAll = request.Kind is "retryFailed" or "deleteFailed";

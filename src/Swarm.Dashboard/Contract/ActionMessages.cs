@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard.Contract;
 
-/// <summary>The effects of an action, which the user must confirm. All texts are for people, and contain no markup.</summary>
-/// <param name="Title">The question. Example: "Scale web from 3 to 5 tasks?".</param>
-/// <param name="Button">The text of the button that confirms the action. Example: "Scale to 5".</param>
-/// <param name="Effects">The effects, one sentence each. Example: "Starts 2 tasks: 1 on node-1 and 1 on node-3.".</param>
-/// <param name="Warnings">The risks, one sentence each. Example: "1 task will wait, because no node can run it.".</param>
-/// <param name="Changes">The settings of the service that change. Empty for a node and for work.</param>
-/// <param name="Version">The version for the request that executes the action.</param>
+/// <summary>The effects of an action, shown to the user for confirmation. All messages are plain text.</summary>
+/// <param name="Title">The confirmation prompt, such as "Scale web from 3 to 5 tasks?"</param>
+/// <param name="Button">The label of the confirm button, such as "Scale to 5".</param>
+/// <param name="Effects">One sentence per effect, such as "Starts 2 tasks: 1 on node-1 and 1 on node-3."</param>
+/// <param name="Warnings">One sentence per risk, such as a task that no node can run.</param>
+/// <param name="Changes">The service settings that will change. Empty for other targets.</param>
+/// <param name="Version">The version to send back when executing the action.</param>
 internal sealed record ActionPreview(
     string Title,
     string Button,
@@ -17,16 +17,16 @@ internal sealed record ActionPreview(
     string Version
 );
 
-/// <summary>The response to an action that the managers accepted. The live stream shows its progress.</summary>
-/// <param name="Message">The result in words. Example: "web now needs 5 tasks.".</param>
+/// <summary>The response to an accepted action. Progress is reported on the live stream.</summary>
+/// <param name="Message">A human-readable description of the result.</param>
 internal sealed record ActionResult(string Message);
 
-/// <summary>The body of each response with an error status.</summary>
-/// <param name="Error">What happened, and what to do.</param>
+/// <summary>The body of an error response.</summary>
+/// <param name="Error">What went wrong and how to resolve it.</param>
 internal sealed record ErrorBody(string Error);
 
 /// <summary>
-/// A change of the cluster. The page first requests its preview, and then sends the same request with the version of the preview.
+/// A request to modify the cluster. The UI sends it once to get a preview, then again with the preview's version to execute it.
 /// </summary>
 /// <param name="Kind">
 /// For a service: <c>scale</c>, <c>image</c>, <c>rollBack</c>, <c>restart</c> or <c>promoteCanaries</c>.
@@ -37,29 +37,29 @@ internal sealed record ErrorBody(string Error);
 /// For a claim: <c>retry</c>, <c>cancel</c>, <c>delete</c> or <c>revoke</c>.
 /// For a run or a sandbox: <c>removeSandbox</c>. For a warm pool: <c>removePool</c>.
 /// </param>
-/// <param name="Id">The id of the service, node, work, job, schedule, run, sandbox or pool, or the queue name.</param>
+/// <param name="Id">The ID of the service, node, work, job, schedule, run, sandbox or pool, or the queue name.</param>
 internal sealed record ActionRequest(string Kind = "", string Id = "")
 {
-    /// <summary>Gets the new number of tasks, for <c>scale</c>.</summary>
+    /// <summary>Gets the new replica count for <c>scale</c>.</summary>
     public ulong? Replicas { get; init; }
 
     public string? Image { get; init; }
 
-    /// <summary>Gets the number of the revision, for <c>rollBack</c>. Default: the settings before the last update.</summary>
+    /// <summary>Gets the target revision number for <c>rollBack</c>. Defaults to the previous spec.</summary>
     public ulong? Revision { get; init; }
 
-    /// <summary>Gets <see cref="ClaimRow.Key"/>, for the actions of a claim.</summary>
+    /// <summary>Gets the <see cref="ClaimRow.Key"/> of the claim to act on.</summary>
     public string? Key { get; init; }
 
     /// <summary>Gets the unique keys of the jobs, for <c>retryJobs</c> and <c>deleteJobs</c>.</summary>
     public IReadOnlyList<string>? Keys { get; init; }
 
-    /// <summary>Gets <see cref="CauseRow.Cause"/>, instead of <see cref="Keys"/>.</summary>
+    /// <summary>Gets the <see cref="CauseRow.Cause"/> to select jobs by, as an alternative to <see cref="Keys"/>.</summary>
     public string? Cause { get; init; }
 
-    /// <summary>Gets <see cref="CauseRow.IsRetrying"/>.</summary>
+    /// <summary>Gets whether to select retrying rather than failed jobs. See <see cref="CauseRow.IsRetrying"/>.</summary>
     public bool IsRetrying { get; init; }
 
-    /// <summary>Gets the version from the preview. Not needed for a preview.</summary>
+    /// <summary>Gets the version returned by the preview. Required only to execute the action.</summary>
     public string? Version { get; init; }
 }

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization;
 
 namespace Swarm.Dashboard.Contract;
 
-/// <summary>Writes and reads all messages of the page. It omits null, false and 0.</summary>
+/// <summary>The JSON serializer context for dashboard messages. Default values (null, false and 0) are omitted.</summary>
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web, DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault)]
 [JsonSerializable(typeof(AccessInfo))]
 [JsonSerializable(typeof(ClusterState))]

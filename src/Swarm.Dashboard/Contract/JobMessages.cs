@@ -1,22 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard.Contract;
 
-/// <summary>What a cluster has, so that the page shows only these tabs. The last three are set only beside job kinds or keys.</summary>
-/// <param name="Queues">It has a job kind.</param>
-/// <param name="Schedules">A job kind has a schedule.</param>
-/// <param name="Keys">It has keyed work, leader-only work or locks.</param>
-/// <param name="Networks">It has a network of a user.</param>
-/// <param name="Secrets">It has a secret or a config.</param>
-/// <param name="Volumes">It has a volume.</param>
+/// <summary>
+/// The features a cluster uses, which determine the tabs to show. The last three are set only if the cluster also has job kinds or keys.
+/// </summary>
+/// <param name="Queues">Whether any job kinds exist.</param>
+/// <param name="Schedules">Whether any job kind has a schedule.</param>
+/// <param name="Keys">Whether any keyed work, leader-only work or locks exist.</param>
+/// <param name="Networks">Whether any user-defined networks exist.</param>
+/// <param name="Secrets">Whether any secrets or configs exist.</param>
+/// <param name="Volumes">Whether any volumes exist.</param>
 internal sealed record Features(bool Queues, bool Schedules, bool Keys, bool Networks, bool Secrets, bool Volumes);
 
-/// <summary>The numbers of one job kind or of all job kinds.</summary>
-/// <param name="Now">The time of the leader.</param>
-/// <param name="StepMs">The length of a period: a minute or an hour.</param>
-/// <param name="From">The start of the requested time.</param>
-/// <param name="Periods">The periods that the history has, the oldest first. Earlier ones are not known.</param>
-/// <param name="Kinds">The sums of each job kind.</param>
-/// <param name="Partitions">For one job kind: the ten partitions with the most waiting jobs.</param>
+/// <summary>Statistics for one or all job kinds.</summary>
+/// <param name="Now">The current time on the leader.</param>
+/// <param name="StepMs">The period length in milliseconds: one minute or one hour.</param>
+/// <param name="From">The start of the requested time range.</param>
+/// <param name="Periods">The periods for which history is available, oldest first.</param>
+/// <param name="Kinds">The totals per job kind.</param>
+/// <param name="Partitions">The ten partitions with the most waiting jobs, when reporting on a single kind.</param>
 /// <param name="NextSchedules">The ten schedules that are due next.</param>
 internal sealed record KindReport(
     DateTimeOffset Now,
@@ -28,16 +30,16 @@ internal sealed record KindReport(
     IReadOnlyList<ScheduleRow> NextSchedules
 );
 
-/// <summary>What has happened in some time.</summary>
-/// <param name="At">The start.</param>
-/// <param name="Succeeded">The jobs that have succeeded.</param>
-/// <param name="Failed">The jobs that have failed for good.</param>
-/// <param name="Retried">The failed attempts after which their jobs got another one.</param>
-/// <param name="Waiting">The highest number of waiting jobs.</param>
-/// <param name="Attempts">The attempts that have ended.</param>
-/// <param name="WaitedMs">The sum of the times for which they were due before their start.</param>
-/// <param name="DurationMs">The sum of their durations.</param>
-/// <param name="MaxDurationMs">The longest of these.</param>
+/// <summary>Job statistics for one period.</summary>
+/// <param name="At">The start of the period.</param>
+/// <param name="Succeeded">The number of jobs that succeeded.</param>
+/// <param name="Failed">The number of jobs that failed permanently.</param>
+/// <param name="Retried">The number of failed attempts that led to a retry.</param>
+/// <param name="Waiting">The peak number of waiting jobs.</param>
+/// <param name="Attempts">The number of finished attempts.</param>
+/// <param name="WaitedMs">The total time those attempts waited between becoming due and starting.</param>
+/// <param name="DurationMs">The total duration of those attempts.</param>
+/// <param name="MaxDurationMs">The duration of the longest attempt.</param>
 internal sealed record PeriodRow(
     DateTimeOffset At,
     long Succeeded,
@@ -50,28 +52,28 @@ internal sealed record PeriodRow(
     long MaxDurationMs
 );
 
-/// <summary>The sums of a job kind.</summary>
-/// <param name="Id">The id of its work.</param>
-/// <param name="Total">The sum of its known periods, from the start of the first one.</param>
-/// <param name="Oldest">The time since which its oldest waiting job is due. Null if no job is due.</param>
-/// <param name="Retrying">The number of waiting jobs that have failed an attempt.</param>
+/// <summary>The totals for a job kind.</summary>
+/// <param name="Id">The work ID.</param>
+/// <param name="Total">The totals across all available periods, timestamped with the start of the first.</param>
+/// <param name="Oldest">When the oldest waiting job became due, or null if none is due.</param>
+/// <param name="Retrying">The number of jobs waiting for a retry.</param>
 internal sealed record KindRow(string Id, PeriodRow Total, DateTimeOffset? Oldest, long Retrying);
 
-/// <summary>The waiting jobs of a partition.</summary>
+/// <summary>The number of waiting jobs in a partition.</summary>
 internal sealed record PartitionRow(string Id, long Waiting);
 
 /// <summary>One page of a list.</summary>
-/// <param name="Next">The value of <c>page</c> for the next rows. Null if there are none.</param>
+/// <param name="Next">The value of <c>page</c> for the next page, or null on the last one.</param>
 internal sealed record ListPage<T>(IReadOnlyList<T> Rows, string? Next);
 
-/// <summary>Jobs of a job kind whose errors differ only in their values.</summary>
-/// <param name="Work">The id of the job kind.</param>
-/// <param name="Cause">Selects these jobs in lists and actions.</param>
-/// <param name="IsRetrying">True if they wait for a retry. Otherwise they have failed for good.</param>
-/// <param name="Count">Their number.</param>
-/// <param name="First">The oldest of their last failures.</param>
-/// <param name="Last">The newest of these.</param>
-/// <param name="Example">The job with the newest failure.</param>
+/// <summary>A group of jobs of one kind that failed with the same error, ignoring variable parts of the message.</summary>
+/// <param name="Work">The job kind's ID.</param>
+/// <param name="Cause">Identifies the group in list filters and actions.</param>
+/// <param name="IsRetrying">True if the jobs are waiting for a retry; false if they failed permanently.</param>
+/// <param name="Count">The number of jobs.</param>
+/// <param name="First">The earliest failure time, considering only each job's latest failure.</param>
+/// <param name="Last">The most recent failure time.</param>
+/// <param name="Example">The job that failed most recently.</param>
 internal sealed record CauseRow(
     string Work,
     string Cause,
@@ -82,85 +84,85 @@ internal sealed record CauseRow(
     ClaimRow Example
 );
 
-/// <summary>An attempt of a job, or the end of a job that did not run.</summary>
-/// <param name="Key">The id of the job.</param>
+/// <summary>A job attempt, or the final outcome of a job that did not run.</summary>
+/// <param name="Key">The job ID.</param>
 /// <param name="Outcome">
 /// The outcome: <c>running</c>, <c>succeeded</c>, <c>failed</c>, <c>retried</c>, <c>cancelled</c>, <c>lost</c> or <c>released</c>.
 /// </param>
 internal sealed record RunRow(string Key, string Outcome)
 {
-    /// <summary>Gets the time at which the job was added, as the value of <c>added</c> in a request.</summary>
+    /// <summary>Gets when the job was enqueued, in the format of the <c>added</c> query parameter.</summary>
     public long AddedMs { get; init; }
 
     public DateTimeOffset? Started { get; init; }
 
     public DateTimeOffset? Ended { get; init; }
 
-    /// <summary>Gets the planned time. Null if no schedule has added the job, or if somebody has triggered it.</summary>
+    /// <summary>Gets the scheduled time, or null if the job was triggered manually or did not come from a schedule.</summary>
     public DateTimeOffset? Planned { get; init; }
 
     public long WaitedMs { get; init; }
 
     public long DurationMs { get; init; }
 
-    /// <summary>Gets the name of the host. It may no longer exist.</summary>
+    /// <summary>Gets the name of the host, which may no longer exist.</summary>
     public string? Host { get; init; }
 
-    /// <summary>Gets the types and the messages of the exception and of its inner ones.</summary>
+    /// <summary>Gets the exception type and message, including inner exceptions.</summary>
     public string? Error { get; init; }
 
     public string? StackTrace { get; init; }
 
-    /// <summary>Gets whether there was a stack trace, and the history has dropped it.</summary>
+    /// <summary>Gets whether the stack trace has been pruned from the history.</summary>
     public bool IsStackTraceGone { get; init; }
 
     public string? TraceId { get; init; }
 
-    /// <summary>Gets the address of the trace. Null without <see cref="SwarmDashboardOptions.TraceUrl"/>.</summary>
+    /// <summary>Gets the trace URL, or null if <see cref="SwarmDashboardOptions.TraceUrl"/> is not set.</summary>
     public string? TraceUrl { get; init; }
 }
 
-/// <summary>All that is known about a job.</summary>
-/// <param name="IsStored">True if it is still stored. Otherwise only the history has it.</param>
-/// <param name="Runs">Its last attempts, the newest first.</param>
-/// <param name="Data">Its data. Null if it is not known, or the viewer may not read it.</param>
+/// <summary>The full details of a job.</summary>
+/// <param name="IsStored">True if the job is still in the store; false if it exists only in the history.</param>
+/// <param name="Runs">The most recent attempts, newest first.</param>
+/// <param name="Data">The job data, or null if it is unavailable or the user may not read it.</param>
 internal sealed record JobPage(ClaimRow Job, bool IsStored, IReadOnlyList<RunRow> Runs, JobData? Data)
 {
-    /// <summary>Gets the text of its result. The same rules apply as for <see cref="Data"/>.</summary>
+    /// <summary>Gets the job's result as text, subject to the same restrictions as <see cref="Data"/>.</summary>
     public string? Result { get; init; }
 
     public string? Queue { get; init; }
 
     public string? Group { get; init; }
 
-    /// <summary>Gets its priority, from -1 to 1.</summary>
+    /// <summary>Gets the job's priority, from -1 to 1.</summary>
     public int Priority { get; init; }
 
-    /// <summary>Gets the id of the schedule that has added it.</summary>
+    /// <summary>Gets the ID of the schedule that enqueued the job.</summary>
     public string? Schedule { get; init; }
 
-    /// <summary>Gets the job for whose success it waits.</summary>
+    /// <summary>Gets the job that must succeed before this one runs.</summary>
     public MatchRow? After { get; init; }
 
-    /// <summary>Gets the job that waits for the batch in which this job counts.</summary>
+    /// <summary>Gets the continuation of the batch that this job belongs to.</summary>
     public MatchRow? Batch { get; init; }
 
-    /// <summary>Gets the numbers of this batch, or of the batch for which this job waits or has waited.</summary>
+    /// <summary>Gets the job counts for the batch that this job belongs to or is the continuation of.</summary>
     public BatchRow? BatchCounts { get; init; }
 }
 
-/// <summary>The data of a job, without the hidden members.</summary>
+/// <summary>A job's data, with hidden members redacted.</summary>
 internal sealed record JobData(string Arguments, IReadOnlyDictionary<string, string> Headers, string? Checkpoint);
 
-/// <summary>The jobs of a batch. <c>Open</c> are those that wait or run.</summary>
+/// <summary>The job counts for a batch. <c>Open</c> counts waiting and running jobs.</summary>
 internal sealed record BatchRow(long Open, long Succeeded, long Failed, long Cancelled, bool IsClosed);
 
-/// <summary>A schedule of jobs.</summary>
-/// <param name="Work">The id of its job kind.</param>
+/// <summary>A recurring job schedule.</summary>
+/// <param name="Work">The job kind's ID.</param>
 /// <param name="Expression">The cron expression or the interval.</param>
 /// <param name="TimeZone">The time zone of the expression.</param>
-/// <param name="Runs">Its last jobs that have ended, the newest first.</param>
-/// <param name="Skipped">The last planned times that have added no job, the newest first.</param>
+/// <param name="Runs">The most recently finished jobs, newest first.</param>
+/// <param name="Skipped">The most recently skipped occurrences, newest first.</param>
 internal sealed record ScheduleRow(
     string Id,
     string Work,
@@ -180,24 +182,26 @@ internal sealed record ScheduleRow(
     /// <summary>Gets whether the expression has no future occurrence.</summary>
     public bool NeverFires { get; init; }
 
-    /// <summary>Gets whether the code has it. Otherwise it was set at run time.</summary>
+    /// <summary>Gets whether the schedule is declared in code rather than created at run time.</summary>
     public bool IsDeclared { get; init; }
 
-    /// <summary>Gets the planned time whose job has not ended. Null if there is none.</summary>
+    /// <summary>Gets the occurrence whose job has not finished yet, if any.</summary>
     public DateTimeOffset? Open { get; init; }
 
     public string? Problem { get; init; }
 }
 
-/// <summary>Planned times in a row that have added no job, and why.</summary>
+/// <summary>Consecutive occurrences that were skipped, and why.</summary>
 internal sealed record SkippedRow(DateTimeOffset? First, DateTimeOffset? Last, ulong Count, string Reason);
 
-/// <summary>A job or a key of a work. Without a work, a schedule.</summary>
+/// <summary>A reference to a job or key, or to a schedule if <c>Work</c> is null.</summary>
 internal sealed record MatchRow(string? Work, string Id);
 
-/// <summary>A host with a lease.</summary>
-/// <param name="Node">The id of its node.</param>
+/// <summary>A host that holds a lease.</summary>
+/// <param name="Node">The host's node ID.</param>
 /// <param name="State">The state: <c>starting</c>, <c>running</c> or <c>stopping</c>.</param>
-/// <param name="Overload">What slows it down: <c>threadPool</c>, <c>cpu</c>, <c>memory</c> or <c>disk</c>. Null if it is well.</param>
-/// <param name="Running">The number of claims that it runs, by the id of their work.</param>
+/// <param name="Overload">
+/// The overloaded resource (<c>threadPool</c>, <c>cpu</c>, <c>memory</c> or <c>disk</c>), or null if the host is healthy.
+/// </param>
+/// <param name="Running">The number of running claims per work ID.</param>
 internal sealed record HostRow(string Node, string State, string? Overload, IReadOnlyDictionary<string, uint> Running);

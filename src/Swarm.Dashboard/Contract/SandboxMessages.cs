@@ -13,7 +13,7 @@ internal sealed record SandboxPage(IReadOnlyList<SandboxRow> Rows, string? Next,
 /// <param name="Task">The task ID, which differs each time an ID is reused.</param>
 /// <param name="Kind"><c>run</c> or <c>sandbox</c>.</param>
 /// <param name="State">A state or an outcome for display, such as <c>running</c> or <c>out of memory</c>.</param>
-/// <param name="Image">The image, or the program of a process.</param>
+/// <param name="Image">The container image or process executable.</param>
 /// <param name="Labels">The labels, as <c>name=value</c>.</param>
 internal sealed record SandboxRow(string Id, string Task, string Kind, string State, string Image, IReadOnlyList<string> Labels)
 {
@@ -28,7 +28,7 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
 
     public DateTimeOffset? CreatedAt { get; init; }
 
-    /// <summary>Gets when it will be removed at the latest. Null for an unfinished run.</summary>
+    /// <summary>Gets the deadline for its removal, or null for an unfinished run.</summary>
     public DateTimeOffset? ExpiresAt { get; init; }
 
     public long IdleTimeoutSeconds { get; init; }
@@ -36,7 +36,7 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
 
 /// <summary>A warm pool.</summary>
 /// <param name="Id">The pool's name.</param>
-/// <param name="Image">The image, or the program of a process.</param>
+/// <param name="Image">The container image or process executable.</param>
 /// <param name="Size">How many unclaimed instances it should have.</param>
 /// <param name="Ready">How many are ready to be claimed.</param>
 /// <param name="Reason">Why instances are pending or failing, if they are.</param>

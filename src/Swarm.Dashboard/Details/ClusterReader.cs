@@ -19,8 +19,8 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Reads the parts of a cluster that change seldom, and so are not in the live stream. Thread-safe.</summary>
-/// <param name="client">Calls the managers. All methods throw a <see cref="SwarmException"/> if a call fails.</param>
+/// <summary>Reads cluster state that changes too rarely to be in the live stream. Thread-safe.</summary>
+/// <param name="client">The cluster client. Failed calls surface as <see cref="SwarmException"/>.</param>
 internal sealed class ClusterReader(SwarmClient client)
 {
     /// <summary>Reads the networks, secrets, configs and volumes.</summary>
@@ -33,7 +33,7 @@ internal sealed class ClusterReader(SwarmClient client)
             await client.Volumes.ListLocalAsync(cancel)
         );
 
-    /// <summary>Finds out what the cluster has. This needs no leader.</summary>
+    /// <summary>Detects which features the cluster uses. Does not require a leader.</summary>
     public async Task<Features> ReadFeaturesAsync(CancellationToken cancel)
     {
         WorkStatus[] work =
@@ -55,19 +55,21 @@ internal sealed class ClusterReader(SwarmClient client)
             network.Spec is { Ingress: false } spec && spec.Annotations?.Labels.ContainsKey(NetworkObjects.PredefinedLabel) != true;
     }
 
-    /// <summary>Gets a value that all dashboards of this cluster share, and that only its readers can know.</summary>
+    /// <summary>
+    /// Gets an anti-forgery token that is shared by all of the cluster's dashboards and can't be derived without read access.
+    /// </summary>
     public async Task<string> ReadPageTokenAsync(CancellationToken cancel)
     {
         ListClustersResponse all = await ApiCalls.CallAsync(
             new Control.ControlClient(client.Invoker).ListClustersAsync(new(), cancellationToken: cancel)
         );
 
-        // Each certificate shows the id of the cluster, but not the ticks of its creation.
+        // The cluster ID appears in every certificate, so mix in the exact creation time, which does not.
         string secret = string.Concat(all.Clusters.Select(static cluster => $"{cluster.Id} {cluster.Meta?.CreatedAt}"));
         return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(secret)));
     }
 
-    /// <summary>Reads the last changes, newest first.</summary>
+    /// <summary>Reads the most recent changes, newest first.</summary>
     /// <param name="count">The maximum number of changes.</param>
     /// <param name="showsValues">True to show the values of environment variables.</param>
     /// <param name="cancel">Cancels the calls.</param>
@@ -110,7 +112,7 @@ internal sealed class ClusterReader(SwarmClient client)
         }
     }
 
-    /// <summary>Reads the certificates and the next runs of batch jobs.</summary>
+    /// <summary>Reads the overview: certificates, upcoming batch job runs and autoscaling status.</summary>
     public async Task<Overview> ReadOverviewAsync(DateTimeOffset now, IReadOnlyList<LoadRow> load, CancellationToken cancel)
     {
         IReadOnlyList<Service> services = await client.Services.ListAsync(null, cancel);
@@ -139,7 +141,7 @@ internal sealed class ClusterReader(SwarmClient client)
         return new Overview(now, load, [.. certificates], [.. batchJobs], [.. scaling]);
     }
 
-    /// <summary>Reads whether the tasks of a service see the addresses of their clients. Ports with the same result have one text.</summary>
+    /// <summary>Describes whether a service's ports preserve client addresses. Ports with the same result share a message.</summary>
     public async Task<IReadOnlyList<string>> ReadClientAddressesAsync(Service service, CancellationToken cancel)
     {
         if (service.Endpoint is not { Ports.Count: > 0 } endpoint)
@@ -167,7 +169,7 @@ internal sealed class ClusterReader(SwarmClient client)
     }
 
     /// <summary>Reads the host names of a service.</summary>
-    /// <param name="service">The name of the service. Null for all services.</param>
+    /// <param name="service">The service name, or null for all services.</param>
     /// <param name="cancel">Cancels the call.</param>
     public async Task<IReadOnlyList<CertificateRow>> ReadHostsAsync(string? service, CancellationToken cancel) =>
         [
@@ -180,8 +182,8 @@ internal sealed class ClusterReader(SwarmClient client)
             },
         ];
 
-    /// <summary>Reads the automatic scaling of services. A service that has never scaled by itself has no row.</summary>
-    /// <param name="decisions">The maximum number of decisions of each service.</param>
+    /// <summary>Reads the autoscaling status of services, omitting those that have never used it.</summary>
+    /// <param name="decisions">The maximum number of decisions per service.</param>
     /// <param name="cancel">Cancels the call.</param>
     public async Task<IReadOnlyList<ScalingRow>> ReadScalingAsync(IReadOnlyList<Service> services, int decisions, CancellationToken cancel)
     {
@@ -248,7 +250,7 @@ internal sealed class ClusterReader(SwarmClient client)
             GetExpiry(c.RootCa?.CaCert)
         ));
 
-        // A node that is down renews its certificate when it is back.
+        // Skip nodes that are down; they renew their certificates when they come back.
         IEnumerable<CertificateRow> nodes = (await client.Nodes.ListAsync(null, cancel))
             .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready)
             .Select(static n => new CertificateRow("node", NodeRows.NameOf(n), GetExpiry(n.Certificate?.Certificate_)))
@@ -264,7 +266,7 @@ internal sealed class ClusterReader(SwarmClient client)
         }
         catch (SwarmException e) when (e.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)
         {
-            // Only managers can list the clients, and managers of SwarmKit have none.
+            // Only managers may list clients, and SwarmKit managers don't implement the call.
         }
 
         return all;

@@ -11,17 +11,17 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Creates the rows of networks, secrets, configs and volumes, and finds the services that use them. Pure.</summary>
+/// <summary>Builds the network, secret, config and volume rows, including which services use each object.</summary>
 internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<HostStatus> hosts)
 {
     private const string Published = "published ports";
 
-    // The keys are ids and names of objects. Specs of older clients contain the names of networks.
+    // Keyed by object ID or name, because older clients reference networks by name.
     private readonly ILookup<(ObjectKind, string), string> _users = services
         .SelectMany(static s => GetUsed(s.Spec ?? new ServiceSpec()).Select(key => (Key: key, s.Id)))
         .ToLookup(static use => use.Key, static use => use.Id);
 
-    /// <summary>Creates all rows.</summary>
+    /// <summary>Creates the rows for each object kind, sorted by name.</summary>
     public ClusterObjects Create(
         IEnumerable<Network> networks,
         IEnumerable<Secret> secrets,
@@ -130,7 +130,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         Dictionary<string, ObjectRow> rows = CreateMountedVolumes().ToDictionary(static r => r.Id, StringComparer.Ordinal);
         foreach (IGrouping<string, LocalVolume> copies in onNodes.GroupBy(static v => v.Name))
         {
-            // If the name in the spec has a template, only the slots lead to the service.
+            // A templated volume name won't match the spec, so find its services through the slot names.
             string id = $"local/{copies.Key}";
             HashSet<string> owners = [.. copies.SelectMany(static c => c.Slots).Select(static slot => slot[..slot.LastIndexOf('.')])];
             IEnumerable<string> users = services.Where(s => owners.Contains(ServiceRows.NameOf(s))).Select(static s => s.Id);
@@ -141,7 +141,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         return rows.Values;
     }
 
-    // The cluster has no objects for these volumes. A node creates one when a task first needs it.
+    // These volumes have no cluster object; each node creates them on first use.
     private IEnumerable<ObjectRow> CreateMountedVolumes() =>
         from service in services
         from mount in service.Spec?.Task?.Container?.Mounts ?? []

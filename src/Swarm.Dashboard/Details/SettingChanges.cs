@@ -6,7 +6,7 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Compares the settings of services. Pure.</summary>
+/// <summary>Compares service specs.</summary>
 internal static class SettingChanges
 {
     private const string Environment = ".env";
@@ -15,7 +15,7 @@ internal static class SettingChanges
     public static IReadOnlyList<SettingChange> Between(ServiceSpec before, ServiceSpec after) =>
         [.. SpecDifference.Between(before, after).Select(static c => new SettingChange(c.Path, c.Before, c.After))];
 
-    /// <summary>Gets all settings of a service that are not empty. Passwords for registries are never included.</summary>
+    /// <summary>Lists a service's non-empty settings, excluding registry credentials.</summary>
     /// <param name="showsValues">True to show the values of environment variables.</param>
     public static IReadOnlyList<Setting> Read(ServiceSpec spec, bool showsValues)
     {
@@ -23,8 +23,8 @@ internal static class SettingChanges
         return [.. (showsValues ? all : WithoutValues(all)).Select(static s => new Setting(s.Name, s.After ?? ""))];
     }
 
-    /// <summary>Removes the values of environment variables, because they often contain passwords.</summary>
-    /// <returns>The differences with the names of the variables.</returns>
+    /// <summary>Strips environment variable values, which often contain passwords.</summary>
+    /// <returns>The changes, with variables reduced to their names.</returns>
     public static IReadOnlyList<SettingChange> WithoutValues(IReadOnlyList<SettingChange> changes) =>
         [
             .. changes.Select(static c =>

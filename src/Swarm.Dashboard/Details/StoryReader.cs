@@ -9,14 +9,16 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Reads why tasks wait, how earlier tasks ended, and the history of services. Thread-safe.</summary>
-/// <param name="client">Calls the managers.</param>
-/// <param name="feed">Has the last measurement of the tasks.</param>
+/// <summary>
+/// Reads service and task diagnostics: why tasks are pending, what happened to earlier ones, and revision history. Thread-safe.
+/// </summary>
+/// <param name="client">The cluster client.</param>
+/// <param name="feed">Provides the latest task usage.</param>
 internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
 {
-    /// <summary>Reads everything about a service.</summary>
-    /// <param name="id">The id of the service.</param>
-    /// <param name="showsValues">True to show the values of environment variables in the history.</param>
+    /// <summary>Reads a service's details.</summary>
+    /// <param name="id">The service ID.</param>
+    /// <param name="showsValues">True to show environment variable values in the settings and history.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
     public async Task<ServiceDetails> ReadServiceAsync(string id, bool showsValues, CancellationToken cancellationToken)
@@ -45,7 +47,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
         };
     }
 
-    /// <summary>Reads the story of the slot of a task.</summary>
+    /// <summary>Reads the status and history of a task's slot.</summary>
     /// <exception cref="SwarmException">The task does not exist, or a call failed.</exception>
     public async Task<SlotDetails> ReadTaskAsync(string id, CancellationToken cancellationToken) =>
         Create(await client.Tasks.ExplainAsync(id, cancellationToken));
@@ -72,7 +74,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
         ServiceRevision? before = null;
         foreach (ServiceRevision revision in history.Revisions)
         {
-            // After a rollback, the author has changed an earlier revision.
+            // A revision made after a rollback is based on an earlier revision, not its immediate predecessor.
             before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
             IReadOnlyList<SettingChange> changes =
                 before?.Spec is { } old && revision.Spec is { } spec ? SettingChanges.Between(old, spec) : [];

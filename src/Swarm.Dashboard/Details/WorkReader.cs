@@ -8,14 +8,14 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Details;
 
-/// <summary>Reads job kinds, keyed work, leader-only work and locks for one viewer. Thread-safe.</summary>
-/// <param name="client">Calls the leader.</param>
-/// <param name="privacy">What the viewer may see.</param>
+/// <summary>Reads job kinds, keyed work, leader-only work and locks on behalf of one user. Thread-safe.</summary>
+/// <param name="client">The client used to query the leader.</param>
+/// <param name="privacy">Controls what the user may see.</param>
 internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
 {
     private const int MaxClaimsOfState = 100;
 
-    /// <summary>Reads the numbers of all work. The leader reads no claim for this.</summary>
+    /// <summary>Lists the counts for all work. The leader answers without scanning claims.</summary>
     public async Task<IReadOnlyList<WorkRow>> ListAsync(CancellationToken cancel)
     {
         try
@@ -24,22 +24,22 @@ internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
         {
-            // SwarmKit's managers have no such work.
+            // SwarmKit managers don't implement this API.
             return [];
         }
     }
 
-    /// <summary>Reads one work with the claim of a key. If the key is empty, reads the first claims of each state.</summary>
-    /// <param name="id">The id of the work.</param>
-    /// <param name="key">The key, or empty.</param>
-    /// <param name="after">The id of a claim after which the lists begin, or empty.</param>
+    /// <summary>Reads a work summary along with the claim for a key or, if the key is empty, the first claims in each state.</summary>
+    /// <param name="id">The work ID.</param>
+    /// <param name="key">The key to look up, or an empty string.</param>
+    /// <param name="after">The claim ID to resume listing after, or an empty string.</param>
     /// <param name="cancel">Cancels the calls.</param>
     public async Task<WorkDetails> ReadAsync(string id, string key, string after, CancellationToken cancel)
     {
         WorkRow work = CreateRow(await client.ResolveAsync(id, cancel));
         List<Claim> claims = key.Length == 0 ? await ReadFirstAsync(work, after, cancel) : await FindAsync(work, key, cancel);
 
-        // A claim can change its state between two calls.
+        // A claim that changes state between calls can appear twice.
         return new WorkDetails(work, [.. claims.DistinctBy(static c => c.Key).Select(claim => ClaimRows.Create(claim, privacy))]);
     }
 
@@ -61,7 +61,7 @@ internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
         var claims = new List<Claim>();
         foreach ((State state, long count) in states.Where(static s => s.Count > 0))
         {
-            // The leader searches until it reaches the limit. With more than the count, it would always read all claims.
+            // The leader scans until it reaches the limit, so a limit above the known count would force a full scan.
             claims.AddRange(await client.ListClaimsAsync(work.Id, state, (int)Math.Min(count, MaxClaimsOfState), after, cancel));
         }
 

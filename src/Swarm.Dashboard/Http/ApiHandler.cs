@@ -6,13 +6,15 @@ using Swarm.Core;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Runs the requests of the API: rejects other sites, and reports errors as JSON. Thread-safe.</summary>
-/// <param name="logger">Receives defects.</param>
-/// <param name="isOfOwnPage">Finds another proof that the page has sent a request, if a proxy has replaced its header <c>Host</c>.</param>
+/// <summary>Wraps API handlers to reject cross-site requests and report errors as JSON. Thread-safe.</summary>
+/// <param name="logger">Logs unexpected exceptions.</param>
+/// <param name="isOfOwnPage">
+/// A fallback check that a request came from the dashboard, for when a proxy has rewritten the <c>Host</c> header.
+/// </param>
 internal sealed class ApiHandler(ILogger logger, Func<HttpContext, Task<bool>> isOfOwnPage)
 {
-    /// <summary>Creates the delegate of a route.</summary>
-    /// <param name="handle">Handles a request. It can throw a <see cref="SwarmException"/>.</param>
+    /// <summary>Creates the request delegate for a route.</summary>
+    /// <param name="handle">The request handler, which may throw <see cref="SwarmException"/>.</param>
     public RequestDelegate Create(Func<HttpContext, Task> handle) =>
         async http =>
         {
@@ -32,7 +34,7 @@ internal sealed class ApiHandler(ILogger logger, Func<HttpContext, Task<bool>> i
             }
             catch (Exception) when (http.RequestAborted.IsCancellationRequested)
             {
-                // The user has closed the page.
+                // The client disconnected.
             }
             catch (Exception e) when (!http.Response.HasStarted)
             {

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Reads the bodies of requests.</summary>
+/// <summary>Reads request bodies.</summary>
 internal static class ApiRequest
 {
     private const long MaxBytes = 64 * 1024;
@@ -15,7 +15,7 @@ internal static class ApiRequest
     /// <exception cref="SwarmException">InvalidArgument: the body is empty or not JSON.</exception>
     public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type)
     {
-        // CSRF protection: a form of another site cannot have this type.
+        // CSRF protection: cross-site forms cannot send this content type.
         if (!http.Request.HasJsonContentType())
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the content type of the request must be application/json");

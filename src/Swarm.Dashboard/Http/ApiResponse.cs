@@ -8,15 +8,15 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Writes the responses of the API.</summary>
+/// <summary>Writes API responses.</summary>
 internal static class ApiResponse
 {
-    // The page contains scripts only as files. Terminals and charts create styles while they run.
+    // Inline scripts aren't needed, but inline styles are: the terminal and charts generate them at run time.
     private const string ContentPolicy =
         "default-src 'none'; script-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; "
         + "font-src 'self'; connect-src 'self'; manifest-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 
-    /// <summary>Adds the headers that protect the user. Other sites cannot show the page in a frame, or load its data.</summary>
+    /// <summary>Adds security headers that prevent other sites from framing the dashboard or loading its data.</summary>
     public static void Protect(HttpResponse response)
     {
         IHeaderDictionary headers = response.Headers;
@@ -34,7 +34,7 @@ internal static class ApiResponse
         return http.Response.WriteAsJsonAsync(value, type, cancellationToken: http.RequestAborted);
     }
 
-    /// <summary>Writes a stream of events. Completes at its end.</summary>
+    /// <summary>Writes server-sent events until the sequence completes.</summary>
     public static Task WriteAsync(HttpContext http, IAsyncEnumerable<SseItem<string>> events)
     {
         http.Response.ContentType = "text/event-stream";
@@ -52,7 +52,7 @@ internal static class ApiResponse
         return WriteAsync(http, new ErrorBody(error), DashboardJson.Default.ErrorBody);
     }
 
-    /// <summary>Gets the HTTP status for an error of the cluster.</summary>
+    /// <summary>Maps a cluster error code to an HTTP status code.</summary>
     public static int GetStatus(SwarmErrorCode code) =>
         code switch
         {

@@ -5,7 +5,7 @@ using Microsoft.Net.Http.Headers;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Sends the files of the page, which are resources of this assembly. Thread-safe.</summary>
+/// <summary>Serves the dashboard's static files from embedded resources. Thread-safe.</summary>
 internal static class PageFiles
 {
     private const string Prefix = "page/";
@@ -13,16 +13,17 @@ internal static class PageFiles
 
     private static readonly FileExtensionContentTypeProvider _types = new();
 
-    // The files change only with the assembly.
+    // The files are embedded, so the module version ID works as an ETag.
     private static readonly EntityTagHeaderValue _version = new($"\"{typeof(PageFiles).Module.ModuleVersionId:N}\"");
 
-    /// <summary>Sends a file of the page. The route value <c>file</c> has its path.</summary>
+    /// <summary>Serves the file named by the <c>file</c> route value.</summary>
     public static Task SendAsync(HttpContext http)
     {
         string path = http.Request.RouteValues["file"] as string ?? "";
         if (path.Length == 0 && !http.Request.Path.Value!.EndsWith('/'))
         {
-            // The page uses relative addresses. So does this redirect, because a proxy can have removed a prefix.
+            // The page's relative URLs need a trailing slash. The redirect is relative too, because a proxy may have stripped a path
+            // prefix.
             string own = (http.Request.PathBase + http.Request.Path).ToUriComponent();
             http.Response.Redirect($"./{own[(own.LastIndexOf('/') + 1)..]}/{http.Request.QueryString}");
             return Task.CompletedTask;
@@ -31,7 +32,7 @@ internal static class PageFiles
         return SendAsync(http, Prefix + (path.Length == 0 ? StartPage : path));
     }
 
-    /// <summary>Sends a resource of this assembly.</summary>
+    /// <summary>Serves an embedded resource.</summary>
     public static async Task SendAsync(HttpContext http, string resource)
     {
         ApiResponse.Protect(http.Response);

@@ -5,13 +5,13 @@ using Swarm.Core;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Reads the values after the question mark of a request.</summary>
+/// <summary>Reads query string parameters.</summary>
 internal static class Query
 {
-    /// <returns>The value. Empty if it is missing.</returns>
+    /// <returns>The value, or an empty string if it is missing.</returns>
     public static string GetText(this HttpContext http, string name) => http.Request.Query[name].ToString();
 
-    /// <exception cref="SwarmException">The value is no number, or is too large.</exception>
+    /// <exception cref="SwarmException">The value is not a number or is out of range.</exception>
     public static long GetNumber(this HttpContext http, string name, long usual = 0, long max = long.MaxValue)
     {
         if (http.GetText(name) is not { Length: > 0 } text)

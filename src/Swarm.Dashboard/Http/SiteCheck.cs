@@ -5,18 +5,18 @@ using Microsoft.AspNetCore.Http;
 namespace Swarm.Dashboard.Http;
 
 /// <summary>
-/// Finds requests that a page of another site sent. Browsers add the cookies of the user to such requests, and send them from machines that
-/// can reach more than the owner of the page. So another site could change the cluster, or read its state. Pure.
+/// Detects cross-site requests. Browsers send these with the user's cookies and from inside the user's network, which could let a malicious
+/// site read or modify the cluster.
 /// </summary>
 /// <remarks>
-/// The header <c>Sec-Fetch-Site</c> decides. Browsers send it to HTTPS addresses and to their own machine. Without it, the header
-/// <c>Origin</c> must contain the address of the request. All browsers send <c>Origin</c> with POST requests and WebSockets. A request with
-/// neither header does not come from a page of another site, or it cannot change anything.
+/// <c>Sec-Fetch-Site</c> takes precedence, but browsers send it only to HTTPS and loopback addresses. Otherwise <c>Origin</c>, which all
+/// browsers send on POST and WebSocket requests, must match the request's host. A request with neither header is either not cross-site or
+/// unable to change anything.
 /// </remarks>
 internal static class SiteCheck
 {
-    /// <summary>Checks a request.</summary>
-    /// <returns>The reason to reject the request. Null if it does not come from another site.</returns>
+    /// <summary>Checks whether a request is cross-site.</summary>
+    /// <returns>The reason to reject the request, or null if it is allowed.</returns>
     public static string? FindProblem(HttpRequest request)
     {
         string site = request.Headers["Sec-Fetch-Site"].ToString();
@@ -32,21 +32,23 @@ internal static class SiteCheck
             + "If a proxy is in front of the dashboard, let it forward the header 'Host'";
     }
 
-    /// <summary>Gets whether only the header <c>Origin</c> says who sent a request. Behind a proxy, it can differ from <c>Host</c>.</summary>
+    /// <summary>
+    /// Checks whether the sender can be identified only by <c>Origin</c>, which may not match <c>Host</c> behind a proxy.
+    /// </summary>
     public static bool HasOnlyOrigin(HttpRequest request) => request.Headers["Sec-Fetch-Site"].Count == 0;
 
     /// <summary>
-    /// Checks the host name of a request that needs no session. The owner of a domain can direct its name to any address. To the browser, a
-    /// page of this domain then belongs to the same site as this server.
+    /// Checks an unauthenticated request for possible DNS rebinding, in which an attacker points a domain at this server so that the
+    /// browser treats the attacker's pages as same-origin.
     /// </summary>
-    /// <returns>True if the request comes from a browser, and the name can belong to a stranger.</returns>
+    /// <returns>True if the request came from a browser and uses a host name that an attacker could own.</returns>
     public static bool HasForeignName(HttpRequest request)
     {
-        // All browsers add the first header to each request, and scripts cannot remove it. Most other programs do not send it.
+        // Browsers always send Accept-Language, and scripts cannot remove it. Most other clients omit it.
         bool isBrowser = request.Headers.AcceptLanguage.Count > 0 || request.Headers.Origin.Count > 0;
         string host = request.Host.Host.Trim('[', ']');
 
-        // Nobody can buy a name without a dot.
+        // Single-label names cannot be publicly registered.
         return isBrowser
             && host.Contains('.', StringComparison.Ordinal)
             && !IPAddress.TryParse(host, out _)
@@ -54,23 +56,24 @@ internal static class SiteCheck
     }
 
     /// <summary>
-    /// Checks whether a page of another site sent a request to a server for programs. Any page can send requests to ports that its visitor
-    /// can reach, for example to all ports of the visitor's own machine.
+    /// Detects cross-site requests to an API meant for non-browser clients. Any web page can send requests to the ports its visitor can
+    /// reach, including those on localhost.
     /// </summary>
-    /// <returns>True if such a page sent the request. False for users that the server knows, and for unix sockets.</returns>
+    /// <returns>True if the request is cross-site. Always false for authenticated users and Unix sockets.</returns>
     public static bool IsFromOtherPage(HttpContext http)
     {
-        // Tools with pages of their own forward the headers of the browser. A page can add this header only to requests for its own name.
+        // Web-based tools that proxy this API forward the browser's headers. A page can forge X-Forwarded-For only on same-origin requests.
         bool isForwarded = http.Request.Headers.ContainsKey("X-Forwarded-For");
 
-        // Browsers send a client certificate only after they have checked that the certificate of the server contains the name.
+        // A client certificate rules out DNS rebinding: browsers send one only after validating the server certificate against the host
+        // name.
         bool hasForeignName = http.Connection.ClientCertificate is null && HasForeignName(http.Request);
         return http.Connection.LocalIpAddress is not null
             && http.User.Identity?.IsAuthenticated != true
             && (hasForeignName || (!isForwarded && FindProblem(http.Request) is not null));
     }
 
-    // A proxy can end TLS, so the scheme of the request says nothing.
+    // Ignore the request's scheme, because a proxy may have terminated TLS.
     private static bool IsSame(string origin, HostString host) =>
         Uri.TryCreate(origin, UriKind.Absolute, out Uri? page)
         && Uri.TryCreate($"{page.Scheme}://{host.Value}", UriKind.Absolute, out Uri? own)

@@ -13,11 +13,11 @@ using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Dashboard.Jobs;
 
-/// <summary>Responds to one request about jobs, schedules or hosts. The README of the package lists the values of each request.</summary>
+/// <summary>Handles a single job, schedule or host query. See the package README for the query parameters.</summary>
 /// <param name="http">The request.</param>
-/// <param name="client">Calls the leader.</param>
-/// <param name="privacy">What the viewer may see.</param>
-/// <param name="traceUrl">As in the options.</param>
+/// <param name="client">The client used to query the leader.</param>
+/// <param name="privacy">Controls what the user may see.</param>
+/// <param name="traceUrl">The <c>SwarmDashboardOptions.TraceUrl</c> template.</param>
 internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy privacy, string? traceUrl)
 {
     private const int PageSize = 50;
@@ -107,7 +107,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
         };
         if (request.ErrorText.Length > 0 && !privacy.CanRead)
         {
-            // Such searches would reveal the messages, letter by letter.
+            // Repeated searches could leak the error messages one character at a time.
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
                 "to search the texts of errors, you need the permission to read arguments"

@@ -11,23 +11,23 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Live;
 
-/// <summary>Sends the live stream to all pages. It follows the cluster only while at least one page is connected. Thread-safe.</summary>
-/// <param name="client">Calls the managers.</param>
-/// <param name="logger">Receives errors.</param>
+/// <summary>Broadcasts the live stream to connected viewers, watching the cluster only while there is at least one. Thread-safe.</summary>
+/// <param name="client">The cluster client.</param>
+/// <param name="logger">The error logger.</param>
 internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger logger)
 {
-    /// <summary>The minimum time between two messages to a page. People do not see the difference, and browsers have less work.</summary>
+    /// <summary>The minimum interval between messages to a viewer. Reduces browser load without a noticeable delay.</summary>
     public static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>The maximum time between two messages. Proxies close connections that are silent for a minute.</summary>
+    /// <summary>The keep-alive interval. Proxies commonly close connections that are idle for a minute.</summary>
     public static readonly TimeSpan AliveInterval = TimeSpan.FromSeconds(20);
 
     private readonly Lock _lock = new();
     private LiveState? _state;
     private Action? _stopFollowing;
 
-    /// <summary>Sends the events of the live stream to one page.</summary>
-    /// <param name="stop">Ends the stream.</param>
+    /// <summary>Streams live events to one viewer.</summary>
+    /// <param name="stop">Stops the stream.</param>
     /// <returns>The events. The first one arrives immediately.</returns>
     public async IAsyncEnumerable<SseItem<string>> ReadAsync([EnumeratorCancellation] CancellationToken stop)
     {
@@ -51,8 +51,8 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
         }
     }
 
-    /// <summary>Gets the last measurement of the tasks of a service.</summary>
-    /// <returns>The values. Empty if no page is connected, or if the nodes do not measure.</returns>
+    /// <summary>Gets the latest resource usage of a service's tasks.</summary>
+    /// <returns>The usage rows, or an empty list if no viewer is connected or the nodes don't report usage.</returns>
     public IReadOnlyList<UsageRow> GetUsage(string serviceId)
     {
         lock (_lock)
@@ -77,7 +77,7 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
                     source.Dispose();
                 };
 
-                // The work must not inherit the context of the first request, for example its trace.
+                // Don't let the background task capture the first request's execution context, such as its trace.
                 using (ExecutionContext.SuppressFlow())
                 {
                     _ = Task.Run(() => follower.RunAsync(stop), CancellationToken.None);
@@ -101,31 +101,31 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
             }
         }
 
-        // The cancellation runs code of the follower, which must not run under the lock.
+        // Cancel outside the lock, because the follower's callbacks run synchronously.
         stopFollowing?.Invoke();
     }
 }
 
 /// <summary>
-/// Copies nodes, services and tasks from the managers to a <see cref="LiveState"/>, and measures the tasks. If no manager responds, the
-/// state gets a problem, and the follower tries again.
+/// Mirrors nodes, services, tasks and resource usage into a <see cref="LiveState"/>. If no manager responds, it records the problem and
+/// retries.
 /// </summary>
-/// <param name="client">Calls the managers.</param>
+/// <param name="client">The cluster client.</param>
 /// <param name="state">Receives the changes.</param>
-/// <param name="logger">Receives errors.</param>
+/// <param name="logger">The error logger.</param>
 internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProvider time, ILogger logger)
     : ClusterFollower(client.AcceptEarlierState(), time, RetryDelay, RetryDelay)
 {
-    // A page must not show an old state for long without a notice.
+    // Kept short so that users are warned promptly about stale state.
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan ManagerInterval = TimeSpan.FromSeconds(3);
 
-    // After 10 seconds without a leader, a manager responds with an error, which says more.
+    // Outlasts the manager's 10-second wait for a leader, whose error is more informative than a timeout.
     private static readonly TimeSpan ManagerTimeout = TimeSpan.FromSeconds(15);
 
-    // SwarmKit's managers never support this.
+    // Retry slowly, because usage calls always fail against SwarmKit managers.
     private static readonly TimeSpan UsageRetryDelay = TimeSpan.FromSeconds(15);
 
     public override Task RunAsync(CancellationToken stop) =>
@@ -143,8 +143,8 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
         Report(state.SetWatch(kind, problem), problem);
     }
 
-    // Changes of nodes do not contain the state of the managers. This call also finds out whether there is a leader. Without a leader, the
-    // watches stay open, but nothing changes.
+    // Poll because node events don't include manager status. Polling also detects the loss of the leader, during which watches stay open
+    // but silent.
     private async Task FollowManagersAsync(CancellationToken stop)
     {
         DateTimeOffset? noLeaderSince = null;
@@ -203,7 +203,7 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
             }
             catch (Exception)
             {
-                // The page works without these values. If no manager responds, the watches report it.
+                // Usage data is optional, and the watches already report unreachable managers.
                 state.SetUsage([]);
             }
 

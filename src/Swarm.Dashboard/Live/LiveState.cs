@@ -9,14 +9,14 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Live;
 
-/// <summary>The state of the cluster while at least one page is connected. Thread-safe.</summary>
+/// <summary>The cluster state cached while at least one viewer is connected. Thread-safe.</summary>
 internal sealed class LiveState
 {
     private readonly Lock _lock = new();
     private readonly ClusterRows _rows = new();
     private readonly HashSet<LiveViewer> _viewers = [];
 
-    // Kind → the problem of its watch. Null if the watch works. A kind is missing until its first result.
+    // The watch error for each object kind, or null if healthy. A kind has no entry until its first result.
     private readonly SortedDictionary<string, string?> _watches = new(StringComparer.Ordinal);
     private string? _managerProblem;
     private UsageState? _usage;
@@ -24,10 +24,10 @@ internal sealed class LiveState
 
     private string? Problem => _managerProblem ?? _watches.Values.FirstOrDefault(static p => p is not null);
 
-    // Until all kinds are listed, a page would show a part of the cluster.
+    // Wait until every kind is listed so that viewers don't see a partial cluster.
     private bool IsReady => _watches.Count == ClusterFollower.Kinds || Problem is not null;
 
-    /// <summary>Adds a page. Its first message contains the complete state.</summary>
+    /// <summary>Adds a viewer, whose first message will be a full snapshot.</summary>
     public LiveViewer Add()
     {
         var viewer = new LiveViewer();
@@ -40,8 +40,8 @@ internal sealed class LiveState
         return viewer;
     }
 
-    /// <summary>Removes a page.</summary>
-    /// <returns>True if no page is left.</returns>
+    /// <summary>Removes a viewer.</summary>
+    /// <returns>True if it was the last viewer.</returns>
     public bool Remove(LiveViewer viewer)
     {
         lock (_lock)
@@ -52,7 +52,7 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Ends the wait of a page, so that its connection stays open.</summary>
+    /// <summary>Wakes a viewer so that it sends a keep-alive.</summary>
     public void KeepAlive(LiveViewer viewer)
     {
         lock (_lock)
@@ -74,9 +74,9 @@ internal sealed class LiveState
     }
 
     /// <summary>Sets the state of a watch.</summary>
-    /// <param name="kind">The kind of the objects.</param>
-    /// <param name="problem">The reason why the watch does not work. Null if all objects of the kind are listed.</param>
-    /// <returns>True if the pages show another problem now.</returns>
+    /// <param name="kind">The object kind.</param>
+    /// <param name="problem">Why the watch is failing, or null once its initial listing is complete.</param>
+    /// <returns>True if the problem shown to viewers changed.</returns>
     public bool SetWatch(string kind, string? problem)
     {
         lock (_lock)
@@ -88,10 +88,10 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Sets the state of the managers.</summary>
-    /// <param name="managers">All managers. Null if the last call failed.</param>
-    /// <param name="problem">The reason why it failed. Null if it succeeded.</param>
-    /// <returns>True if the pages show another problem now.</returns>
+    /// <summary>Records the result of polling the managers.</summary>
+    /// <param name="managers">All managers, or null if the call failed.</param>
+    /// <param name="problem">The call's error or a warning that there is no leader; otherwise null.</param>
+    /// <returns>True if the problem shown to viewers changed.</returns>
     public bool SetManagers(IReadOnlyList<Node>? managers, string? problem)
     {
         lock (_lock)
@@ -113,7 +113,7 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Sets the last measurement of all tasks and machines.</summary>
+    /// <summary>Records the latest task and machine usage.</summary>
     public void SetUsage(IReadOnlyList<TaskUsage> tasks, params IReadOnlyList<TaskUsage> machines)
     {
         UsageState usage = UsageRows.Create(tasks, machines);
@@ -128,7 +128,7 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Gets the last measurement of the tasks of a service.</summary>
+    /// <summary>Gets the latest resource usage of a service's tasks.</summary>
     public IReadOnlyList<UsageRow> GetUsage(string serviceId)
     {
         lock (_lock)
@@ -137,8 +137,8 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Creates the events that a page does not have yet.</summary>
-    /// <returns>The events. At least one: a sign of life if nothing has changed.</returns>
+    /// <summary>Takes a viewer's pending events.</summary>
+    /// <returns>The events, or a single keep-alive if nothing has changed.</returns>
     public IReadOnlyList<SseItem<string>> Take(LiveViewer viewer)
     {
         ClusterState? state = null;
@@ -185,8 +185,8 @@ internal sealed class LiveState
 }
 
 /// <summary>
-/// What one page does not know yet. If a page reads slowly, changes of the same object become one change. So the size is limited by the
-/// number of objects. <see cref="LiveState"/> calls all methods except <see cref="WaitAsync"/> under its lock.
+/// Tracks the updates not yet sent to one viewer. Changes to the same object are coalesced, so a slow reader's backlog is bounded by the
+/// object count. All methods except <see cref="WaitAsync"/> are called under the <see cref="LiveState"/> lock.
 /// </summary>
 internal sealed class LiveViewer : IDisposable
 {
@@ -195,8 +195,8 @@ internal sealed class LiveViewer : IDisposable
     private string? _problem;
     private object? _usage;
 
-    /// <summary>Waits until there is something to send, or until the connection needs a sign of life.</summary>
-    /// <returns>False after <paramref name="stop"/>.</returns>
+    /// <summary>Waits until there is an update to send or a keep-alive is due.</summary>
+    /// <returns>False if <paramref name="stop"/> was canceled.</returns>
     public async Task<bool> WaitAsync(CancellationToken stop)
     {
         try
@@ -210,7 +210,7 @@ internal sealed class LiveViewer : IDisposable
         }
     }
 
-    /// <summary>Ends the current or the next wait.</summary>
+    /// <summary>Releases the current or next wait.</summary>
     public void Signal()
     {
         if (_signal.CurrentCount == 0)
@@ -219,13 +219,13 @@ internal sealed class LiveViewer : IDisposable
         }
     }
 
-    /// <summary>Adds changes. Before the first message, there is nothing to add, because that message is complete.</summary>
+    /// <summary>Marks rows as changed. Does nothing before the first message, which is a full snapshot.</summary>
     public void Add(IReadOnlyCollection<string> changed) => _changed?.UnionWith(changed);
 
-    /// <summary>Takes the ids of changed rows.</summary>
+    /// <summary>Takes the IDs of the changed rows.</summary>
     /// <param name="problem">The current problem.</param>
-    /// <param name="changed">The ids. Null if the page needs the complete state.</param>
-    /// <returns>False if the page knows everything.</returns>
+    /// <param name="changed">The IDs, or null if the viewer needs a full snapshot.</param>
+    /// <returns>False if the viewer is up to date.</returns>
     public bool TryTake(string? problem, out IReadOnlyCollection<string>? changed)
     {
         changed = _changed;
@@ -239,8 +239,8 @@ internal sealed class LiveViewer : IDisposable
         return true;
     }
 
-    /// <summary>Takes the last measurement.</summary>
-    /// <returns>False if the page has it already, or if there is none.</returns>
+    /// <summary>Marks the latest usage sample as sent.</summary>
+    /// <returns>False if it was already sent or there is none.</returns>
     public bool TryTakeUsage(object? usage)
     {
         bool isNew = usage is not null && usage != _usage;

@@ -8,10 +8,10 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Live;
 
-/// <summary>The use of CPUs and memory on all nodes during the last day. It is only in memory. Thread-safe.</summary>
+/// <summary>An in-memory history of cluster-wide CPU and memory usage over the past day. Thread-safe.</summary>
 internal sealed class LoadHistory
 {
-    /// <summary>The time between two measurements.</summary>
+    /// <summary>The sampling interval.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
     private const int MaxSamples = 24 * 60;
@@ -24,10 +24,10 @@ internal sealed class LoadHistory
     private Dictionary<string, TimeSpan> _cpuTimes = [];
     private DateTimeOffset _measuredAt;
 
-    /// <summary>Measures the cluster once in each interval. The nodes measure only for these few seconds.</summary>
-    /// <param name="getClient">Gets the client. It can fail while the program starts.</param>
-    /// <param name="stop">Ends the work.</param>
-    /// <returns>Completes after <paramref name="stop"/>. Never fails.</returns>
+    /// <summary>Samples cluster usage once per interval. Nodes collect usage only for the few seconds that each sample takes.</summary>
+    /// <param name="getClient">Gets the client. May throw during application startup.</param>
+    /// <param name="stop">Stops sampling.</param>
+    /// <returns>A task that completes when <paramref name="stop"/> is canceled and never faults.</returns>
     public async Task RunAsync(Func<SwarmClient> getClient, TimeProvider time, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -41,12 +41,12 @@ internal sealed class LoadHistory
             }
             catch (Exception)
             {
-                // This minute stays a gap. If no manager responds, the live stream reports it.
+                // Skip this sample. The live stream already reports unreachable managers.
             }
         }
     }
 
-    /// <summary>Adds a measurement. Nodes that have not reported do not count, because their use is unknown.</summary>
+    /// <summary>Adds a sample, excluding nodes that have not reported their usage.</summary>
     public void Add(DateTimeOffset now, UsageReport report, IEnumerable<Node> nodes)
     {
         HashSet<string> missing = [.. report.MissingNodeIds];
@@ -64,7 +64,7 @@ internal sealed class LoadHistory
 
         lock (_lock)
         {
-            // The CPU time also contains the load between two measurements.
+            // Prefer cumulative CPU time, which also captures the load between samples.
             TimeSpan passed = now - _measuredAt;
             bool isNext = passed >= Interval / 2 && passed <= Step;
             double cpus = tasks.Sum(t =>
@@ -89,7 +89,7 @@ internal sealed class LoadHistory
         }
     }
 
-    /// <summary>Gets the averages of the last day, oldest first.</summary>
+    /// <summary>Gets the 5-minute averages for the past day, oldest first.</summary>
     public IReadOnlyList<LoadRow> Read(DateTimeOffset now)
     {
         lock (_lock)
@@ -115,10 +115,10 @@ internal sealed class LoadHistory
 
     private async Task MeasureAsync(SwarmClient client, TimeProvider time, CancellationToken cancel)
     {
-        // The first report does not wait for nodes without tasks.
+        // Use the second report, because the first doesn't wait for nodes without tasks.
         UsageReport report = await client.Tasks.ReadUsageAsync(cancellationToken: cancel).Take(2).LastAsync(cancel);
 
-        // Nobody can measure tasks inside applications. If only such tasks run, the load is unknown.
+        // In-process tasks can't be measured. If they are all that is running, the load is unknown rather than zero.
         if (
             report.Tasks.Count + report.Machines.Count > 0
             || !(await client.Tasks.ListAsync(new() { DesiredStates = { TaskState.Running } }, cancel)).Any(static t =>

@@ -7,34 +7,35 @@ using Swarm.Core;
 namespace Swarm.Dashboard.Login;
 
 /// <summary>
-/// Checks the sessions of people who signed in with a client file. Such a session ends when its client is revoked or expires. Thread-safe.
+/// Validates the sessions of users who signed in with a client file. A session becomes invalid when its client is revoked or expires.
+/// Thread-safe.
 /// </summary>
-/// <param name="client">Calls the managers.</param>
+/// <param name="client">The cluster client.</param>
 internal sealed class ClientSessions(SwarmClient client, TimeProvider time)
 {
-    /// <summary>The claim with the id of the client. Sessions of links from the manager's own machine do not have it.</summary>
+    /// <summary>The claim that holds the client ID. Absent if the link was created locally on a manager.</summary>
     public const string ClientClaim = "swarm.dashboard.client";
 
-    /// <summary>The time between two checks of an open stream.</summary>
+    /// <summary>How often an open stream's session is revalidated.</summary>
     public static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
-    // A person who could read before the managers lost their majority can still read afterwards. Changes need a majority anyway.
+    // Accept stale reads so that users keep read access after quorum is lost. Writes need quorum anyway.
     private readonly SwarmClient _client = client.AcceptEarlierState();
 
-    /// <summary>Gets a client.</summary>
-    /// <returns>The client. Null if it was revoked or has expired.</returns>
+    /// <summary>Finds a client by ID.</summary>
+    /// <returns>The client, or null if it was revoked or has expired.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public async Task<ClientInfo?> FindAsync(string id, CancellationToken cancellationToken) =>
         (await _client.Clients.ListAsync(cancellationToken)).FirstOrDefault(c => c.Id == id && c.ExpiresAt.ToTime() > time.GetUtcNow());
 
     /// <summary>Checks whether a user may continue to use a session.</summary>
-    /// <returns>False if the client of the user was revoked or has expired.</returns>
+    /// <returns>False if the user's client was revoked or has expired.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public async Task<bool> IsValidAsync(ClaimsPrincipal user, CancellationToken cancellationToken) =>
         user.FindFirst(ClientClaim) is not { } id || await FindAsync(id.Value, cancellationToken) is not null;
 
-    /// <summary>Cancels a stream when the session of its user ends.</summary>
-    /// <returns>Completes when the stream has ended. Never fails.</returns>
+    /// <summary>Cancels a stream when its user's session becomes invalid.</summary>
+    /// <returns>A task that completes when monitoring stops and never faults.</returns>
     public async Task FollowAsync(ClaimsPrincipal user, CancellationTokenSource stream)
     {
         CancellationToken end = stream.Token;
@@ -50,7 +51,7 @@ internal sealed class ClientSessions(SwarmClient client, TimeProvider time)
             }
             catch (Exception e) when (e is SwarmException or OperationCanceledException)
             {
-                // The stream has ended, or no manager responds. Then the next check decides.
+                // Either the stream was canceled, or no manager responded and the next check will retry.
             }
         }
     }

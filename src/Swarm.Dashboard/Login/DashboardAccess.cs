@@ -13,7 +13,7 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Decides who may open the page and who may change the cluster, with the policies of the application. Thread-safe.</summary>
+/// <summary>Applies the application's authorization policies to dashboard access and cluster changes. Thread-safe.</summary>
 internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
     private const string NoUsers =
@@ -24,8 +24,10 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         "The dashboard does not know which users may open it. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
         + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
 
-    /// <summary>Decides who may open an endpoint of the page.</summary>
-    /// <remarks>Conventions of the caller run first. A sign-in alone is not enough, because each customer of a shop can sign in.</remarks>
+    /// <summary>Applies default authorization to a dashboard endpoint.</summary>
+    /// <remarks>
+    /// Runs after the caller's conventions. Authentication alone is not enough, since the application's ordinary users can sign in too.
+    /// </remarks>
     public static void RequireUser(EndpointBuilder endpoint, IServiceProvider services, string? changePolicy, bool hasLinks)
     {
         if (endpoint.Metadata.Any(static m => m is IAllowAnonymous))
@@ -33,7 +35,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
             return;
         }
 
-        // An exception here would end all requests of the application without a response.
+        // Return an error response, because throwing here would break every endpoint in the application.
         if (
             services.GetService<IServiceProviderIsService>() is { } known
             && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
@@ -66,10 +68,10 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         }
     }
 
-    /// <summary>Gets the name of the user for logs.</summary>
+    /// <summary>Gets the user name for logging.</summary>
     public static string NameOf(IIdentity? user) => user?.Name is { Length: > 0 } name ? name : "a user";
 
-    /// <summary>Gets the permissions of the user.</summary>
+    /// <summary>Gets the user's permissions.</summary>
     public async Task<AccessInfo> GetAsync(HttpContext http) =>
         new(Texts.OrNull(http.User.Identity?.Name), await CanChangeAsync(http))
         {
@@ -77,7 +79,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
             CanReadArguments = (await GetPrivacyAsync(http)).CanRead,
         };
 
-    /// <summary>Gets what the user may see of jobs.</summary>
+    /// <summary>Gets the filter that controls which job data the user may see.</summary>
     public async Task<JobPrivacy> GetPrivacyAsync(HttpContext http) =>
         new(await MeetsAsync(http, options.ArgumentsPolicy ?? options.ChangePolicy), options.HiddenMembers);
 
@@ -86,8 +88,8 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
     /// <summary>Gets whether the user may change the cluster.</summary>
     public Task<bool> CanChangeAsync(HttpContext http) => MeetsAsync(http, options.ChangePolicy);
 
-    /// <summary>Rejects users who may only read.</summary>
-    /// <exception cref="SwarmException">PermissionDenied: the user may only read.</exception>
+    /// <summary>Rejects read-only users.</summary>
+    /// <exception cref="SwarmException">PermissionDenied: the user has read-only access.</exception>
     public async Task RequireChangeAsync(HttpContext http)
     {
         if (!await CanChangeAsync(http))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Dashboard;
 
-/// <summary>A link that signs one person in to the dashboard. Immutable.</summary>
-/// <param name="Address">The address for the browser. Everyone who knows it can use it, but only once.</param>
-/// <param name="ExpiresAt">The time after which the link no longer works.</param>
+/// <summary>A single-use dashboard sign-in link. Immutable.</summary>
+/// <param name="Address">The URL to open in a browser. Anyone who has it can redeem it.</param>
+/// <param name="ExpiresAt">When the link expires.</param>
 public sealed record DashboardLink(Uri Address, DateTimeOffset ExpiresAt);

@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Dashboard.Login;
 
-/// <summary>Creates links for clients of the control API. Thread-safe.</summary>
+/// <summary>Creates sign-in links for control API clients. Thread-safe.</summary>
 internal sealed class DashboardLinkService(SwarmDashboardLinks links) : DashboardLinks.DashboardLinksBase
 {
     public override Task<CreateDashboardLinkResponse> Create(CreateDashboardLinkRequest request, ServerCallContext context)
@@ -19,7 +19,7 @@ internal sealed class DashboardLinkService(SwarmDashboardLinks links) : Dashboar
             throw new SwarmException(SwarmErrorCode.PermissionDenied, "Permission denied: this client may only read. Add --read-only");
         }
 
-        // After the client is revoked, its links and their sessions must not work.
+        // Record the client so that revoking it also invalidates its links and sessions.
         string client = caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient ? caller.NodeId : "";
         DashboardLink link = links.Create(new LinkPermissions(request.ReadOnly, client));
         return Task.FromResult(
@@ -28,7 +28,7 @@ internal sealed class DashboardLinkService(SwarmDashboardLinks links) : Dashboar
     }
 }
 
-/// <summary>The permissions of a link. Immutable.</summary>
-/// <param name="IsReadOnly">True if the person may only read.</param>
-/// <param name="ClientId">The id of the client that created the link. Empty if it was not created with a client file.</param>
+/// <summary>The permissions granted by a sign-in link. Immutable.</summary>
+/// <param name="IsReadOnly">Whether the link grants read-only access.</param>
+/// <param name="ClientId">The ID of the client that created the link, or an empty string if no client file was used.</param>
 internal sealed record LinkPermissions(bool IsReadOnly, string ClientId);

@@ -16,22 +16,22 @@ using Claim = System.Security.Claims.Claim;
 
 namespace Swarm.Dashboard.Login;
 
-/// <summary>Signs people in who open a link. Thread-safe.</summary>
-/// <param name="logger">Receives each use of a link.</param>
+/// <summary>Signs in users who open a sign-in link. Thread-safe.</summary>
+/// <param name="logger">Logs each sign-in.</param>
 internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<DashboardLogin> logger)
 {
-    /// <summary>The name of the authentication scheme, and of the policy for changes.</summary>
+    /// <summary>The name of both the authentication scheme and the change policy.</summary>
     public const string Scheme = "SwarmDashboard";
 
-    /// <summary>The claim of users who may change the cluster.</summary>
+    /// <summary>The claim that grants permission to modify the cluster.</summary>
     public const string ChangeClaim = "swarm.dashboard.change";
 
-    // The name of the header, and the first part of the protocol of a WebSocket, because browsers cannot add headers to WebSockets.
+    // The session token is sent in a header or, because browsers cannot set headers on WebSockets, as a prefixed subprotocol.
     private const string SessionHeader = "Swarm-Session";
     private const string SessionProtocol = "swarm.session.";
 
-    /// <summary>Finds the session that the page has added to a request.</summary>
-    /// <returns>The session. Null if there is none.</returns>
+    /// <summary>Extracts the session token from a request.</summary>
+    /// <returns>The token, or null if there is none.</returns>
     public static string? FindSession(HttpRequest request) =>
         request.Headers[SessionHeader].ToString() is { Length: > 0 } session
             ? session
@@ -40,8 +40,8 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
                 .FirstOrDefault(static p => p.StartsWith(SessionProtocol, StringComparison.Ordinal))
                 ?[SessionProtocol.Length..];
 
-    /// <summary>Adds the page that uses a link. Everyone can open it.</summary>
-    /// <param name="page">The path of the dashboard.</param>
+    /// <summary>Maps the sign-in endpoints, which allow anonymous access.</summary>
+    /// <param name="page">The dashboard's route group.</param>
     /// <param name="handler">Handles the requests.</param>
     public void Map(IEndpointRouteBuilder page, ApiHandler handler)
     {

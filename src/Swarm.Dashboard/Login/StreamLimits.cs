@@ -7,16 +7,16 @@ using Swarm.Dashboard.Login;
 
 namespace Swarm.Dashboard.Http;
 
-/// <summary>Limits the number and the length of streams. Thread-safe.</summary>
+/// <summary>Limits the number and duration of streams. Thread-safe.</summary>
 /// <param name="options">The limits.</param>
-/// <param name="sessions">Ends the streams of revoked clients.</param>
+/// <param name="sessions">Cancels the streams of revoked clients.</param>
 internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions sessions, TimeProvider time)
 {
     private int _open;
 
-    /// <summary>Runs a stream. It ends when the user closes the page, when the program stops, or after the maximum time.</summary>
+    /// <summary>Runs a stream until the client disconnects, the application stops or the time limit is reached.</summary>
     /// <param name="http">The request.</param>
-    /// <param name="run">Sends the stream until its token is cancelled.</param>
+    /// <param name="run">Writes the stream until its token is canceled.</param>
     /// <exception cref="SwarmException">ResourceExhausted: too many streams are open.</exception>
     public async Task RunAsync(HttpContext http, Func<CancellationToken, Task> run)
     {
@@ -30,7 +30,7 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
                 );
             }
 
-            // The policy of the application is checked only at the start of a stream. So a user who loses it can continue for a limited time.
+            // Authorization is checked only when a stream starts, so limit how long a user can stay connected after losing access.
             using var limit = new CancellationTokenSource(options.MaxStreamTime, time);
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(
                 http.RequestAborted,

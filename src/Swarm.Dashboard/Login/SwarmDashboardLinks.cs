@@ -8,16 +8,14 @@ using Swarm.Dashboard.Login;
 
 namespace Swarm.Dashboard;
 
-/// <summary>
-/// Creates links with which people sign in to a dashboard, for programs without users of their own. Each link works once. Thread-safe.
-/// </summary>
-/// <remarks>The links are in memory. After a restart of the program, they no longer work.</remarks>
+/// <summary>Creates single-use dashboard sign-in links for applications that have no user accounts. Thread-safe.</summary>
+/// <remarks>Links are kept in memory and do not survive a restart.</remarks>
 public sealed class SwarmDashboardLinks
 {
-    /// <summary>The maximum number of unused links. A new link replaces the oldest one.</summary>
+    /// <summary>The maximum number of unused links. At the limit, each new link evicts the oldest.</summary>
     public const int MaxLinks = 100;
 
-    /// <summary>The time for which a link works: 10 minutes.</summary>
+    /// <summary>How long a link is valid (10 minutes).</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(10);
 
     private const int CodeLength = 48;
@@ -27,9 +25,9 @@ public sealed class SwarmDashboardLinks
     private readonly TimeProvider _time;
     private readonly MonotonicClock _clock;
 
-    /// <summary>Creates an object without links.</summary>
-    /// <param name="address">The address of the dashboard for browsers, for example <c>http://127.0.0.1:4280/</c>.</param>
-    /// <param name="time">The clock. Default: the system clock.</param>
+    /// <summary>Initializes a new instance with no links.</summary>
+    /// <param name="address">The URL at which browsers reach the dashboard, such as <c>http://127.0.0.1:4280/</c>.</param>
+    /// <param name="time">The time provider. Defaults to the system clock.</param>
     /// <exception cref="ArgumentException">The address is not absolute.</exception>
     public SwarmDashboardLinks(Uri address, TimeProvider? time = null)
     {
@@ -44,7 +42,7 @@ public sealed class SwarmDashboardLinks
         _clock = new MonotonicClock(_time);
     }
 
-    /// <summary>Gets who may call the methods of <see cref="CreateService"/>.</summary>
+    /// <summary>Gets the allowed callers for each method of the service returned by <see cref="CreateService"/>.</summary>
     public static IReadOnlyDictionary<string, AllowedCallers> Roles =>
         new Dictionary<string, AllowedCallers>
         {
@@ -52,19 +50,19 @@ public sealed class SwarmDashboardLinks
                 AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.ExceptWorkers,
         };
 
-    /// <summary>Gets the address of the dashboard. It ends with a slash.</summary>
+    /// <summary>Gets the dashboard URL, with a trailing slash.</summary>
     public Uri Address { get; }
 
-    /// <summary>Creates a link.</summary>
-    /// <param name="isReadOnly">True if the person may only read.</param>
+    /// <summary>Creates a sign-in link.</summary>
+    /// <param name="isReadOnly">True to grant read-only access.</param>
     public DashboardLink Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, ""));
 
     /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>.</summary>
-    /// <remarks>Serve it from a manager feature with <see cref="Roles"/>, and without forwarding to the leader.</remarks>
+    /// <remarks>Host the service in a manager feature using <see cref="Roles"/>, and do not forward its calls to the leader.</remarks>
     public ServerServiceDefinition CreateService() => Api.Ext.DashboardLinks.BindService(new DashboardLinkService(this));
 
-    /// <summary>Creates a link.</summary>
-    /// <param name="permissions">The permissions of the person.</param>
+    /// <summary>Creates a sign-in link.</summary>
+    /// <param name="permissions">The permissions to grant.</param>
     internal DashboardLink Create(LinkPermissions permissions)
     {
         string code = RandomNumberGenerator.GetHexString(CodeLength, lowercase: true);
@@ -79,13 +77,13 @@ public sealed class SwarmDashboardLinks
             _links.Enqueue((code, permissions, _clock.Now + Lifetime));
         }
 
-        // Browsers do not send the part after '#'. So the code is not in the logs of proxies.
+        // Browsers don't send the URL fragment, which keeps the code out of proxy logs.
         return new DashboardLink(new Uri(Address, "login#" + code), _time.GetUtcNow() + Lifetime);
     }
 
-    /// <summary>Uses a link. It does not work a second time.</summary>
+    /// <summary>Redeems and invalidates a link.</summary>
     /// <param name="code">The code in the link.</param>
-    /// <returns>The permissions of the person. Null if the link was used, has expired, or never existed.</returns>
+    /// <returns>The granted permissions, or null if the link is unknown, expired or already used.</returns>
     internal LinkPermissions? Use(string code)
     {
         DateTimeOffset now = _clock.Now;
@@ -109,7 +107,7 @@ public sealed class SwarmDashboardLinks
         }
     }
 
-    // The time of the comparison must not show how much of a guess is right.
+    // Compare in constant time to prevent timing attacks.
     private static bool AreEqual(string a, string b) =>
         CryptographicOperations.FixedTimeEquals(MemoryMarshal.AsBytes(a.AsSpan()), MemoryMarshal.AsBytes(b.AsSpan()));
 }

@@ -13,10 +13,10 @@ using Swarm.Dashboard.Rows;
 
 namespace Swarm.Dashboard.Logs;
 
-/// <summary>Sends the output of tasks to one page. Not thread-safe.</summary>
-/// <param name="client">Calls the managers.</param>
+/// <summary>Streams task logs to one viewer. Not thread-safe.</summary>
+/// <param name="client">The cluster client.</param>
 /// <param name="selector">Selects the tasks.</param>
-/// <param name="tail">The number of earlier lines of each task.</param>
+/// <param name="tail">The number of existing lines to include per task.</param>
 internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail, TimeProvider time)
 {
     /// <summary>The maximum number of lines in one event.</summary>
@@ -25,9 +25,9 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
     private readonly LogNames _names = new(client);
     private string? _error;
 
-    /// <summary>Reads the lines, and follows the output.</summary>
-    /// <param name="stop">Ends the stream.</param>
-    /// <returns>Events with lines that arrived together, and one last event. Signs of life while there are no lines.</returns>
+    /// <summary>Reads existing lines, then follows new output.</summary>
+    /// <param name="stop">Stops the stream.</param>
+    /// <returns>Batches of lines, keep-alives while idle, and a final <c>end</c> event.</returns>
     public async IAsyncEnumerable<SseItem<string>> ReadAsync([EnumeratorCancellation] CancellationToken stop)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -61,10 +61,10 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
                 }
             }
 
-            // After an interruption by this program, the page connects again by itself.
+            // If the server interrupted the stream, omit the end event so that the browser reconnects.
             if (!stop.IsCancellationRequested)
             {
-                // The end can arrive together with the last lines. This is usual for a task that has ended.
+                // Flush lines that arrived together with the end of the stream, as is typical for a task that has exited.
                 if (lines.Count > 0)
                 {
                     yield return CreateEvent(lines);
@@ -75,7 +75,7 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
         }
         finally
         {
-            // The stream cannot be closed while a line is being read.
+            // The enumerator cannot be disposed while a read is pending.
             await end.CancelAsync();
             await next;
             await messages.DisposeAsync();
@@ -124,19 +124,19 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
     }
 }
 
-/// <summary>Finds the names of tasks and nodes for log lines. Not thread-safe.</summary>
-/// <param name="client">Calls the managers.</param>
+/// <summary>Resolves and caches task and node names for log lines. Not thread-safe.</summary>
+/// <param name="client">The cluster client.</param>
 internal sealed class LogNames(SwarmClient client)
 {
     private readonly Dictionary<(string TaskId, string NodeId), (string Task, string Node)> _names = [];
     private Dictionary<string, string>? _nodes;
 
-    /// <summary>Gets the names for a line. The first line of each task needs calls.</summary>
+    /// <summary>Gets the names for a log line, querying the managers the first time a task is seen.</summary>
     /// <param name="context">The source of the line.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>
-    /// The name of the task, for example <c>web.3</c>, and the name of its node. The ids if the objects no longer exist. A line from the
-    /// manager about missing output can have no task and no node. Then the name is empty.
+    /// The task name, such as <c>web.3</c>, and node name, or their IDs if they no longer exist. A name is empty if the line has no task or
+    /// node, as with a manager's notice about missing output.
     /// </returns>
     public async ValueTask<(string Task, string Node)> GetAsync(LogContext context, CancellationToken cancellationToken)
     {
@@ -152,7 +152,7 @@ internal sealed class LogNames(SwarmClient client)
 
     private async Task<string> FindNodeAsync(string id, CancellationToken cancellationToken)
     {
-        // A node that joined later is missing in the list.
+        // Refresh on a miss, since the node may have joined after the list was cached.
         if (_nodes?.ContainsKey(id) != true)
         {
             IReadOnlyList<Node> nodes = await client.Nodes.ListAsync(cancellationToken: cancellationToken);

@@ -8,7 +8,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Dashboard.Rows;
 
-/// <summary>Creates the rows of claims and of their runs. Pure.</summary>
+/// <summary>Builds claim and run rows.</summary>
 internal static class ClaimRows
 {
     public static ClaimRow Create(Claim claim, JobPrivacy privacy)
@@ -20,7 +20,7 @@ internal static class ClaimRows
             _ => claim.Key,
         };
 
-        // The node of a lost host stays in the claim, but it is no longer the holder.
+        // A claim keeps its node ID after the host is lost, even though that node no longer holds it.
         string node = claim switch
         {
             { LeaseId.Length: > 0 } => claim.NodeId,
@@ -58,15 +58,15 @@ internal static class ClaimRows
             TraceId = Texts.OrNull(run.TraceId),
         };
 
-    /// <summary>Converts milliseconds since 1970. Returns null for 0.</summary>
+    /// <summary>Converts Unix milliseconds to a timestamp, or returns null for 0.</summary>
     public static DateTimeOffset? ToTime(long milliseconds) =>
         milliseconds > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds) : null;
 
-    // JavaScript has no numbers with 64 bits.
+    // Use a string because JavaScript numbers cannot represent all 64-bit integers.
     public static string FormatCause(ulong cause) => cause.ToString("x", CultureInfo.InvariantCulture);
 
-    /// <returns>0 for an empty text.</returns>
-    /// <exception cref="SwarmException">The text is no cause.</exception>
+    /// <returns>The cause ID, or 0 if the string is null or empty.</returns>
+    /// <exception cref="SwarmException">The string is not a valid cause ID.</exception>
     public static ulong ParseCause(string? text) =>
         ulong.TryParse(
             string.IsNullOrEmpty(text) ? "0" : text,

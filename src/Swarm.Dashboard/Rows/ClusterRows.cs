@@ -8,10 +8,12 @@ using Swarm.Dashboard.Contract;
 namespace Swarm.Dashboard.Rows;
 
 /// <summary>
-/// The rows of all nodes, services and current tasks. A deterministic state machine, not thread-safe. Its size is limited by the number of
-/// objects in the cluster.
+/// Maintains the rows for all nodes, services and current tasks. Deterministic and not thread-safe. Memory use is bounded by the number of
+/// cluster objects.
 /// </summary>
-/// <remarks>Rows of services and tasks are computed in <see cref="TakeChanges"/>. So many changes of one service cost little.</remarks>
+/// <remarks>
+/// Service and task rows are computed lazily in <see cref="TakeChanges"/>, so bursts of changes to one service are cheap.
+/// </remarks>
 internal sealed class ClusterRows : IClusterCopy
 {
     private readonly Dictionary<string, ServiceGroup> _groups = new(StringComparer.Ordinal);
@@ -23,7 +25,7 @@ internal sealed class ClusterRows : IClusterCopy
     private IReadOnlyDictionary<string, string> _replaced = new Dictionary<string, string>();
     private bool _haveNodesChanged;
 
-    /// <summary>Gets whether <see cref="TakeChanges"/> can return something.</summary>
+    /// <summary>Gets whether <see cref="TakeChanges"/> may have changes to return.</summary>
     public bool HasChanges => _changedRows.Count > 0 || _changedGroups.Count > 0;
 
     /// <summary>Adds or replaces a node, a service or a task.</summary>
@@ -64,9 +66,9 @@ internal sealed class ClusterRows : IClusterCopy
         }
     }
 
-    /// <summary>Removes all objects of one kind that are not in a complete list.</summary>
-    /// <typeparam name="T">The kind of the objects.</typeparam>
-    /// <param name="ids">The ids of the objects that exist.</param>
+    /// <summary>Removes the objects of one type that are missing from a full listing.</summary>
+    /// <typeparam name="T">The object type.</typeparam>
+    /// <param name="ids">The IDs of the objects to keep.</param>
     public void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject
     {
@@ -87,7 +89,7 @@ internal sealed class ClusterRows : IClusterCopy
         Array.ForEach(missing, Remove);
     }
 
-    /// <summary>Sets the state of the managers. Changes of nodes do not contain it.</summary>
+    /// <summary>Updates the manager statuses, which node events do not include.</summary>
     public void SetManagers(IEnumerable<Node> managers)
     {
         Dictionary<string, ManagerStatus> before = _managers ?? [];
@@ -103,7 +105,7 @@ internal sealed class ClusterRows : IClusterCopy
             is [{ Leader: false }];
 
     /// <summary>Computes the rows of changed objects.</summary>
-    /// <returns>The ids of all rows that are new, different or removed since the last call.</returns>
+    /// <returns>The IDs of the rows added, changed or removed since the last call.</returns>
     public IReadOnlyCollection<string> TakeChanges()
     {
         FindReplacedNodes();
@@ -118,9 +120,9 @@ internal sealed class ClusterRows : IClusterCopy
         return changed;
     }
 
-    /// <summary>Creates the message for a page.</summary>
-    /// <param name="changed">The ids of rows that changed since the last message. Null for the complete state.</param>
-    /// <param name="problem">The reason why the state can be outdated. Null if there is none.</param>
+    /// <summary>Creates the state message for a viewer.</summary>
+    /// <param name="changed">The IDs of the rows changed since the last message, or null for a full snapshot.</param>
+    /// <param name="problem">Why the state may be stale, or null if it is current.</param>
     public ClusterState Read(IReadOnlyCollection<string>? changed, string? problem)
     {
         IEnumerable<string> ids = changed ?? (IEnumerable<string>)_rows.Keys;
@@ -179,7 +181,7 @@ internal sealed class ClusterRows : IClusterCopy
     // A task without a service is its own group, so that a change to one sandbox does not recompute the rows of all the others.
     private ServiceGroup GetGroup(ClusterTask task) => GetGroup(task.ServiceId.Length > 0 ? task.ServiceId : task.Id);
 
-    // All callers change the group, so its rows must be computed again.
+    // Every caller modifies the group, so mark it dirty here.
     private ServiceGroup GetGroup(string id)
     {
         _changedGroups.Add(id);
@@ -224,15 +226,15 @@ internal sealed class ClusterRows : IClusterCopy
     }
 }
 
-/// <summary>A service with all its tasks, and the ids of their rows. Not thread-safe.</summary>
+/// <summary>A service, its tasks and their row IDs. Not thread-safe.</summary>
 internal sealed class ServiceGroup
 {
-    /// <summary>Gets or sets the service. Null if it was removed, or is not known yet.</summary>
+    /// <summary>Gets or sets the service, or null if it was removed or has not been seen yet.</summary>
     public Service? Service { get; set; }
 
-    /// <summary>Gets the tasks by id, also those that have ended.</summary>
+    /// <summary>Gets the tasks by ID, including terminated ones.</summary>
     public Dictionary<string, ClusterTask> Tasks { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets or sets the ids of the rows that this group has now.</summary>
+    /// <summary>Gets or sets the IDs of the group's current rows.</summary>
     public HashSet<string> Rows { get; set; } = [];
 }

@@ -7,19 +7,21 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Rows;
 
-/// <summary>Creates the rows of nodes. Pure.</summary>
+/// <summary>Builds node rows.</summary>
 internal static class NodeRows
 {
     private const double NanoCpus = 1_000_000_000;
 
-    /// <summary>Creates a row.</summary>
-    /// <param name="manager">Its state as a manager. Null if it does not take part in the group of the managers.</param>
-    /// <param name="isCutOff">True if the manager that reports the state reaches no other manager. The fault can be its own network.</param>
+    /// <summary>Creates the row for a node.</summary>
+    /// <param name="manager">The node's manager status, or null if it is not a Raft member.</param>
+    /// <param name="isCutOff">
+    /// True if the reporting manager cannot reach any other manager, in which case its own network may be at fault.
+    /// </param>
     public static NodeRow Create(Node node, ManagerStatus? manager, bool isCutOff = false)
     {
         bool isUnreachable = manager is { Reachability: RaftMemberStatus.Types.Reachability.Unreachable };
 
-        // A node gets the role before it joins the other managers. It is a manager when it can vote.
+        // A node gets the manager role before it joins Raft. Show it as a manager only once it can vote.
         NodeRole role = manager is null or { Leader: false, Reachability: RaftMemberStatus.Types.Reachability.Unknown }
             ? NodeRole.Worker
             : node.Role;
@@ -51,7 +53,7 @@ internal static class NodeRows
         };
     }
 
-    // A Docker Engine that is a node itself has only its own version.
+    // A node run by Docker Engine itself reports only the engine version.
     private static string DescribeVersion(Node node) =>
         string.Join(
             ", ",
@@ -62,7 +64,7 @@ internal static class NodeRows
             }.Where(static v => v.Length > 0)
         );
 
-    /// <summary>Gets the name of a node: its own name, its hostname, or its id.</summary>
+    /// <summary>Gets a node's name, falling back to its hostname and then its ID.</summary>
     public static string NameOf(Node node)
     {
         if (node.Spec?.Annotations is { Name.Length: > 0 } own)

@@ -12,7 +12,7 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Dashboard.Rows;
 
-/// <summary>Creates the rows of services. Pure.</summary>
+/// <summary>Builds service rows.</summary>
 internal static class ServiceRows
 {
     public static ServiceRow Create(Service service, IReadOnlyCollection<ClusterTask> tasks)
@@ -46,7 +46,7 @@ internal static class ServiceRows
 
     public static string NameOf(Service service) => service.Spec?.Annotations?.Name ?? service.Id;
 
-    // A change of the replicas removes the status of the last update.
+    // Needed as a fallback because scaling clears the update status.
     private static DateTimeOffset? FindLastChange(Service service) =>
         service.PreviousSpec is null ? null : service.Meta?.UpdatedAt.ToTime();
 

@@ -8,12 +8,12 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Rows;
 
-/// <summary>Creates the rows of tasks. Pure.</summary>
+/// <summary>Builds task rows.</summary>
 internal static class TaskRows
 {
-    /// <summary>Creates the rows of the current tasks of a service. Earlier tasks of a slot have no row.</summary>
-    /// <param name="service">The service. Null if it was removed, or if the tasks have no service.</param>
-    /// <param name="tasks">All tasks of the service.</param>
+    /// <summary>Creates rows for a service's current tasks, omitting earlier tasks in each slot.</summary>
+    /// <param name="service">The service, or null if it was removed or the tasks have none.</param>
+    /// <param name="tasks">All of the service's tasks.</param>
     public static IEnumerable<TaskRow> Create(Service? service, IReadOnlyCollection<ClusterTask> tasks)
     {
         foreach (IGrouping<(ulong, string), ClusterTask> group in tasks.GroupBy(t => SlotOf(t, service)))
@@ -48,7 +48,7 @@ internal static class TaskRows
             Reason = Texts.OrNull(ReasonOf(task, slot)),
         };
 
-    // In a global service, each node is a slot. Each task without a service is alone.
+    // Global services have one slot per node. A task without a service gets a slot to itself.
     private static (ulong, string) SlotOf(ClusterTask task, Service? service)
     {
         if (task.ServiceId.Length == 0)
@@ -66,8 +66,8 @@ internal static class TaskRows
     private static bool IsCurrent(ClusterTask task) =>
         !task.ObservedState().IsTerminal() || (task.DesiredState <= TaskState.Complete && !TaskSettings.IsStandalone(task));
 
-    // The restart policy can prevent a replacement. Then the slot stays without a current task. A slot above the number of replicas is no
-    // longer needed, and a task of an earlier run of a batch job is history.
+    // If the restart policy left a slot without a current task, show its last one, unless the slot was scaled away or the task belongs to
+    // an earlier batch job run.
     private static ClusterTask? FindFinal(Service? service, ClusterTask[] slot)
     {
         ClusterTask newest = slot.MaxBy(static t => (t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue, t.Id))!;
@@ -82,7 +82,7 @@ internal static class TaskRows
             : null;
     }
 
-    // If tasks fail again and again, the current task is always new and has no error.
+    // In a crash loop the current task is always new and has no error yet, so fall back to its predecessor's.
     private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
     {
         string own = TaskReasons.Of(task);

@@ -3,10 +3,10 @@ using System.Collections.Concurrent;
 
 namespace Swarm.Dashboard.Rows;
 
-/// <summary>Creates the short texts of rows. Thread-safe.</summary>
+/// <summary>String helpers for building rows. Thread-safe.</summary>
 internal static class Texts
 {
-    /// <summary>Gets the name of a value as in the contract. Example: <c>rolledBack</c>.</summary>
+    /// <summary>Gets the camelCase name that the API uses for an enum value, such as <c>rolledBack</c>.</summary>
     public static string Of<T>(T value)
         where T : struct, Enum => Names<T>.All.GetOrAdd(value, static v =>
         {
@@ -14,10 +14,10 @@ internal static class Texts
             return char.ToLowerInvariant(name[0]) + name[1..];
         });
 
-    /// <summary>Gets null for an empty text, because the contract omits it.</summary>
+    /// <summary>Converts an empty string to null so that it is omitted from the JSON.</summary>
     public static string? OrNull(string? text) => string.IsNullOrEmpty(text) ? null : text;
 
-    // Thousands of rows use the same few texts.
+    // Cached because thousands of rows share the same few strings.
     private static class Names<T>
         where T : struct, Enum
     {

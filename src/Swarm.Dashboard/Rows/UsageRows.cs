@@ -4,19 +4,19 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Rows;
 
-/// <summary>Adds up the use of tasks. Pure.</summary>
+/// <summary>Aggregates task resource usage.</summary>
 internal static class UsageRows
 {
     private const double NanoCpus = 1_000_000_000;
 
-    /// <summary>Creates the rows of all nodes and services.</summary>
+    /// <summary>Creates usage rows for all nodes and services.</summary>
     public static UsageState Create(IReadOnlyList<TaskUsage> tasks, IReadOnlyList<TaskUsage> machines) =>
         new(
             Sum(OfNodes(tasks, machines), static t => t.NodeId),
             Sum(tasks.Where(static t => t.ServiceId.Length > 0), static t => t.ServiceId)
         );
 
-    /// <summary>Selects the measurements that count for each node: its machine if it is measured, otherwise its tasks.</summary>
+    /// <summary>Selects each node's machine-wide usage if available, or its tasks' usage otherwise.</summary>
     public static IEnumerable<TaskUsage> OfNodes(IReadOnlyList<TaskUsage> tasks, IReadOnlyList<TaskUsage> machines)
     {
         HashSet<string> measured = [.. machines.Select(static m => m.NodeId)];
@@ -33,6 +33,6 @@ internal static class UsageRows
                 .Select(static g => Create(g.Key, g.Sum(static t => t.NanoCpus), g.Sum(static t => t.MemoryBytes))),
         ];
 
-    // More digits would only make the messages longer.
+    // Round to keep messages small.
     private static UsageRow Create(string id, long nanoCpus, long memoryBytes) => new(id, Math.Round(nanoCpus / NanoCpus, 3), memoryBytes);
 }

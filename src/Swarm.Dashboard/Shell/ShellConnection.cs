@@ -10,23 +10,23 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Shell;
 
-/// <summary>Connects a page with a program in a task. Not thread-safe.</summary>
+/// <summary>Bridges a browser WebSocket to a process running in a task. Not thread-safe.</summary>
 internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
 {
     private const int BufferBytes = 16 * 1024;
 
-    // The page usually closes its side at once.
+    // Browsers normally complete the close handshake immediately.
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
     private string? _error;
 
-    /// <summary>Runs a program until it ends, or until the page disconnects. Then the program is stopped.</summary>
-    /// <returns>Completes when the connection is closed.</returns>
+    /// <summary>Runs a process until it exits, or stops it if the browser disconnects.</summary>
+    /// <returns>A task that completes when the connection is closed.</returns>
     public async Task RunAsync(Func<CancellationToken, Task<TaskExec>> start, CancellationToken stop)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
 
-        // A cancelled read breaks the connection. So this token is only for a page that does not close its side.
+        // Canceling a read aborts the WebSocket, so do it only if the browser never completes the close handshake.
         using var abandon = new CancellationTokenSource();
         int? exitCode = null;
         Task input = Task.CompletedTask;
@@ -57,14 +57,14 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
 
     private async Task CloseAsync(ShellEnd result, bool isReading)
     {
-        // The token of the shell can be cancelled already.
+        // Use a fresh token, since the shell's may already be canceled.
         using var limit = new CancellationTokenSource(CloseTimeout, time);
         try
         {
             byte[] text = JsonSerializer.SerializeToUtf8Bytes(result, DashboardJson.Default.ShellEnd);
             await socket.SendAsync(text.AsMemory(), WebSocketMessageType.Text, endOfMessage: true, limit.Token);
 
-            // Without a reader, this also waits until the page has received the message.
+            // If the receive loop isn't running, wait for the close handshake here so that the browser gets the message.
             await (
                 isReading
                     ? socket.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, limit.Token)
@@ -73,11 +73,11 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
         }
         catch (Exception e) when (e is WebSocketException or OperationCanceledException or ObjectDisposedException or IOException)
         {
-            // The page has disconnected.
+            // The browser disconnected.
         }
     }
 
-    // Reads until the page has closed its side, also after the end of the program. Never throws.
+    // Reads until the browser closes the socket, even after the process exits. Never throws.
     private async Task ReceiveAsync(TaskExec exec, CancellationTokenSource end, CancellationToken abandon)
     {
         byte[] buffer = new byte[BufferBytes];
@@ -93,7 +93,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
         }
         catch (Exception e) when (e is WebSocketException or OperationCanceledException or ObjectDisposedException or IOException)
         {
-            // The page has disconnected.
+            // The browser disconnected.
         }
 
         await end.CancelAsync();
@@ -114,7 +114,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
         }
         catch (OperationCanceledException)
         {
-            // The program has ended.
+            // The process has exited.
         }
         catch (Exception e) when (e is JsonException or SwarmException)
         {
@@ -124,7 +124,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
     }
 }
 
-/// <summary>The program of a shell, and the size of its terminal. Immutable.</summary>
+/// <summary>A shell's command and terminal size. Immutable.</summary>
 /// <param name="Command">The program and its arguments.</param>
 /// <param name="Size">The size of the terminal.</param>
 internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize Size)
@@ -132,7 +132,7 @@ internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize 
     private const string BestShell = "if command -v bash >/dev/null 2>&1; then exec bash; else exec sh; fi";
     private const int MaxSize = 1_000;
 
-    /// <summary>Reads the options in the address of a request.</summary>
+    /// <summary>Parses the shell options from the query string.</summary>
     /// <exception cref="SwarmException">InvalidArgument: a number is not valid.</exception>
     public static ShellRequest Read(IQueryCollection query)
     {
@@ -143,7 +143,7 @@ internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize 
         );
     }
 
-    /// <summary>Creates the size of a terminal.</summary>
+    /// <summary>Validates and creates a terminal size.</summary>
     /// <exception cref="SwarmException">InvalidArgument: a number is out of range.</exception>
     public static TerminalSize CreateSize(int columns, int rows) =>
         columns is >= 1 and <= MaxSize && rows is >= 1 and <= MaxSize

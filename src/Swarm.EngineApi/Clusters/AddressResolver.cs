@@ -8,14 +8,12 @@ using Swarm.EngineApi.Networks;
 
 namespace Swarm.EngineApi.Clusters;
 
-/// <summary>
-/// Reads the addresses that users enter for a cluster. A host can be an IP address, or the name of a network interface of this machine.
-/// </summary>
+/// <summary>Parses user-supplied cluster addresses. The host can be an IP address or the name of a local network interface.</summary>
 internal static class AddressResolver
 {
     private const int DefaultPort = 2377;
 
-    /// <summary>Finds the address on which a manager listens.</summary>
+    /// <summary>Resolves a manager's listen address.</summary>
     /// <param name="text">HOST:PORT, HOST or :PORT.</param>
     /// <exception cref="EngineApiException">The address is not valid.</exception>
     public static IPEndPoint FindListen(string text)
@@ -31,9 +29,9 @@ internal static class AddressResolver
         return new IPEndPoint(address, port);
     }
 
-    /// <summary>Finds the address of a manager for other nodes.</summary>
+    /// <summary>Resolves the address that a manager advertises to other nodes.</summary>
     /// <param name="text">HOST:PORT or HOST.</param>
-    /// <param name="port">The port if the text contains none.</param>
+    /// <param name="port">The port to use if none is specified.</param>
     /// <exception cref="EngineApiException">The address is not valid.</exception>
     public static IPEndPoint FindAdvertise(string text, int port)
     {
@@ -45,7 +43,7 @@ internal static class AddressResolver
             );
     }
 
-    /// <summary>Finds the address of this node for traffic between tasks.</summary>
+    /// <summary>Resolves this node's address for task-to-task traffic.</summary>
     /// <param name="text">An IP address, or the name of a network interface.</param>
     /// <exception cref="EngineApiException">The address is not valid.</exception>
     public static IPAddress FindDataPath(string text) =>
@@ -54,7 +52,7 @@ internal static class AddressResolver
             "data path address must be a non-zero IP address or network interface (without a port number)"
         );
 
-    /// <summary>Reads the address of another manager. The host can be any name.</summary>
+    /// <summary>Parses another manager's address, which may use any host name.</summary>
     /// <param name="text">HOST:PORT or HOST.</param>
     /// <returns>HOST:PORT.</returns>
     /// <exception cref="EngineApiException">The address is not valid.</exception>
@@ -73,7 +71,7 @@ internal static class AddressResolver
             throw EngineApiException.BadRequest($"invalid {name} \"{text}\": invalid empty address");
         }
 
-        // An IPv6 address with a port has brackets.
+        // An IPv6 address has a port only if it is bracketed.
         int colon = address.LastIndexOf(':');
         bool hasPort =
             colon >= 0 && !address.EndsWith(']') && (address.IndexOf(':', StringComparison.Ordinal) == colon || address[colon - 1] == ']');
@@ -87,7 +85,7 @@ internal static class AddressResolver
             : throw EngineApiException.BadRequest($"invalid {name} \"{text}\": invalid port: {address[(colon + 1)..]}");
     }
 
-    // Other nodes cannot connect to a wildcard.
+    // Other nodes cannot connect to a wildcard address.
     private static IPAddress? FindOne(string host) =>
         Find(host) is { } address && !address.Equals(IPAddress.Any) && !address.Equals(IPAddress.IPv6Any) ? address : null;
 

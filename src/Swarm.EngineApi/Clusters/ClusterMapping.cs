@@ -15,7 +15,7 @@ namespace Swarm.EngineApi.Clusters;
 internal static class ClusterMapping
 {
     /// <summary>Converts a cluster.</summary>
-    /// <param name="hasTokens">True to add the join tokens.</param>
+    /// <param name="hasTokens">True to include the join tokens.</param>
     public static DockerSwarm ToDocker(Cluster cluster, bool hasTokens)
     {
         RootCA root = cluster.RootCa ?? new RootCA();
@@ -37,19 +37,19 @@ internal static class ClusterMapping
         };
     }
 
-    /// <summary>Converts the settings that a client sends in an update. They replace the stored settings.</summary>
+    /// <summary>Converts the spec in an update request, which replaces the stored spec.</summary>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static ClusterSpec FromDocker(DockerSwarmSpec spec, ClusterSpec stored)
     {
-        // Clients that create new settings send no counter. This must not replace the root certificate.
+        // Clients that build a spec from scratch omit ForceRotate. Preserve it to avoid rotating the root CA.
         var desired = new ClusterSpec { CaConfig = new CAConfig { ForceRotate = stored.CaConfig?.ForceRotate ?? 0 } };
         Apply(spec, desired);
         return desired;
     }
 
-    /// <summary>Writes the settings that a client sends into other settings. Missing values and 0 change nothing.</summary>
-    /// <param name="spec">The settings.</param>
-    /// <param name="target">Receives the values.</param>
+    /// <summary>Merges a client's settings into a cluster spec, ignoring missing and zero values. Autolock is always overwritten.</summary>
+    /// <param name="spec">The client's settings.</param>
+    /// <param name="target">The spec to update.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static void Apply(DockerSwarmSpec spec, ClusterSpec target)
     {
@@ -152,7 +152,7 @@ internal static class ClusterMapping
             EncryptionConfig = new DockerEncryptionConfig { AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false },
         };
 
-    // Do not add the signing certificate: without its key, which is secret, the next update would be rejected.
+    // Omit the signing certificate: clients would send it back without its secret key, and the update would be rejected.
     private static DockerCaConfig ToDocker(CAConfig authority) =>
         new()
         {
@@ -170,7 +170,7 @@ internal static class ClusterMapping
             ForceRotate = authority.ForceRotate,
         };
 
-    // During a change of the root certificate, clients compare the issuer of each node with the new root.
+    // During root rotation, clients compare each node's issuer with the new root.
     private static DockerTlsInfo ToTlsInfo(RootCA root)
     {
         var info = new DockerTlsInfo { TrustRoot = root.CaCert.ToStringUtf8() };
@@ -184,7 +184,7 @@ internal static class ClusterMapping
         }
         catch (SwarmException)
         {
-            // The cluster can have a chain of certificates. Docker returns no issuer, either.
+            // The root may be a certificate chain. Docker also omits the issuer in that case.
         }
 
         return info;

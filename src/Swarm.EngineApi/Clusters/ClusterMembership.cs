@@ -14,12 +14,12 @@ using Swarm.Rpc;
 namespace Swarm.EngineApi.Clusters;
 
 /// <summary>
-/// Lets the node create, join, leave and unlock clusters, with Docker's errors. Requests wait for each other. An operation continues if its
-/// client disconnects, but a request that still waits is cancelled. Thread-safe.
+/// Creates, joins, leaves and unlocks clusters, reporting Docker-compatible errors. Operations run one at a time. A client disconnect
+/// cancels a queued operation, but not one that has started. Thread-safe.
 /// </summary>
-/// <param name="access">The node.</param>
-/// <param name="options">The options of the API.</param>
-/// <param name="logger">Receives errors that no client receives.</param>
+/// <param name="access">Provides the local node.</param>
+/// <param name="options">The API options.</param>
+/// <param name="logger">Logs errors that can't be returned to a client.</param>
 internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEngineApiOptions> options, ILogger<ClusterMembership> logger)
     : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     public const string LeaveLocked = "Swarm is encrypted and locked. Please unlock it first or use `--force` to ignore this message.";
 
-    // Without a majority, nobody can demote this manager.
+    // Demotion can never complete without quorum.
     private static readonly TimeSpan DemotionTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(20);
@@ -46,10 +46,10 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     private bool IsInCluster => _node.Status.State != SwarmNodeState.NoCluster || !_joining.IsCompleted;
 
-    /// <summary>Creates a cluster, or lets a manager continue alone after a majority of the managers was lost.</summary>
+    /// <summary>Creates a cluster, or forces a new single-manager cluster to recover from quorum loss.</summary>
     /// <param name="request">The settings.</param>
     /// <param name="waiting">Cancels the wait for earlier requests.</param>
-    /// <returns>The id of the node.</returns>
+    /// <returns>The node ID.</returns>
     /// <exception cref="EngineApiException">The request was rejected.</exception>
     public async Task<string> CreateAsync(DockerInitRequest request, CancellationToken waiting)
     {
@@ -59,7 +59,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
             throw EngineApiException.Unavailable(AlreadyInSwarm);
         }
 
-        // Clients set one of the two values.
+        // Clients may request autolock in either field.
         DockerSwarmSpec spec = request.Spec ?? new DockerSwarmSpec();
         request.AutoLockManagers |= spec.EncryptionConfig?.AutoLockManagers ?? false;
         spec.EncryptionConfig = new DockerEncryptionConfig { AutoLockManagers = request.AutoLockManagers };
@@ -81,7 +81,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
         catch
         {
-            // The user can correct the request and try again.
+            // Roll back so that the user can correct the request and retry.
             await CallNodeAsync(() => _node.LeaveAsync(force: true));
             throw;
         }
@@ -91,9 +91,11 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
     }
 
     /// <summary>Joins a cluster.</summary>
-    /// <param name="request">The managers and the token.</param>
+    /// <param name="request">The manager addresses and join token.</param>
     /// <param name="waiting">Cancels the wait for earlier requests.</param>
-    /// <exception cref="EngineApiException">The request was rejected, or the node still joins after the timeout.</exception>
+    /// <exception cref="EngineApiException">
+    /// The request was rejected, or the join was still in progress when the timeout elapsed.
+    /// </exception>
     public async Task JoinAsync(DockerJoinRequest request, CancellationToken waiting)
     {
         using IDisposable turn = await EnterAsync(waiting);
@@ -132,8 +134,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    /// <summary>Leaves the cluster. The tasks of the node stop first.</summary>
-    /// <param name="force">True to leave also if the cluster can lose its majority or its state.</param>
+    /// <summary>Stops the node's tasks and leaves the cluster.</summary>
+    /// <param name="force">True to leave even if the cluster could lose quorum or its state.</param>
     /// <param name="waiting">Cancels the wait for earlier requests.</param>
     /// <exception cref="EngineApiException">The request was rejected.</exception>
     public async Task LeaveAsync(bool force, CancellationToken waiting)
@@ -169,7 +171,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    /// <summary>Continues a locked manager.</summary>
+    /// <summary>Unlocks and starts a locked manager.</summary>
     /// <param name="key">The unlock key.</param>
     /// <param name="waiting">Cancels the wait for earlier requests.</param>
     /// <exception cref="EngineApiException">The request was rejected.</exception>
@@ -214,8 +216,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         _joinCancellation.Dispose();
     }
 
-    /// <summary>Describes why a manager must not leave its cluster.</summary>
-    /// <param name="members">The managers of the cluster. Null if the manager part is not running.</param>
+    /// <summary>Describes the consequences of this manager leaving the cluster.</summary>
+    /// <param name="members">The cluster's managers, or null if the local manager is not running.</param>
     internal static string DescribeLoss(IReadOnlyList<ManagerMember>? members)
     {
         const string Start = "You are attempting to leave the swarm on a node that is participating as a manager. ";
@@ -239,7 +241,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
                 + $"Without a Raft quorum your swarm will be inaccessible. {End}";
     }
 
-    // Docker adds a prefix to the errors of managers, but not to the errors of the node itself.
+    // Docker prefixes manager errors with "rpc error", but not errors from the local node.
     private static async Task CallNodeAsync(Func<Task> call)
     {
         try
@@ -285,8 +287,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    // The next command of a user often reads the nodes of the cluster. It must find this node there, and a leader. So Docker also waits for
-    // the first session with a manager.
+    // Like Docker, wait for the first manager session so that a follow-up command, such as listing nodes, finds both this node and a
+    // leader.
     private async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -301,7 +303,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
         catch (OperationCanceledException)
         {
-            // The node tries again. 'docker info' shows its state.
+            // The node keeps retrying, and 'docker info' shows its state.
         }
     }
 
@@ -316,7 +318,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    // The other managers keep their majority if they demote this manager first.
+    // Try demotion first so that the remaining managers keep quorum.
     private async Task LeaveAsManagerAsync()
     {
         using var limit = new CancellationTokenSource(DemotionTimeout);
@@ -330,7 +332,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    // The client no longer waits for this result.
+    // The request has already timed out, so a failure can only be logged.
     private async Task LogResultAsync(Task joining, string manager)
     {
         try

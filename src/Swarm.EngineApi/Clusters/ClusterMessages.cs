@@ -5,7 +5,7 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Clusters;
 
-/// <summary>A cluster. The description of a node contains it without join tokens.</summary>
+/// <summary>A cluster. Join tokens are omitted when it is embedded in <c>docker info</c> output.</summary>
 internal sealed record DockerSwarm : DockerObject
 {
     public DockerSwarmSpec Spec { get; set; } = new();
@@ -25,7 +25,7 @@ internal sealed record DockerSwarm : DockerObject
     public DockerJoinTokens? JoinTokens { get; set; }
 }
 
-/// <summary>The tokens that new nodes need.</summary>
+/// <summary>The tokens that nodes use to join the cluster.</summary>
 internal sealed record DockerJoinTokens
 {
     public string Worker { get; set; } = "";
@@ -33,7 +33,7 @@ internal sealed record DockerJoinTokens
     public string Manager { get; set; } = "";
 }
 
-/// <summary>The settings of a cluster.</summary>
+/// <summary>Cluster settings.</summary>
 internal sealed record DockerSwarmSpec
 {
     [OmitEmpty]
@@ -55,14 +55,14 @@ internal sealed record DockerSwarmSpec
     public DockerEncryptionConfig? EncryptionConfig { get; set; }
 }
 
-/// <summary>The settings of orchestration.</summary>
+/// <summary>Orchestration settings.</summary>
 internal sealed record DockerOrchestrationConfig
 {
     [OmitEmpty]
     public long? TaskHistoryRetentionLimit { get; set; }
 }
 
-/// <summary>The settings of Raft.</summary>
+/// <summary>Raft settings.</summary>
 internal sealed record DockerRaftConfig
 {
     [OmitEmpty]
@@ -79,7 +79,7 @@ internal sealed record DockerRaftConfig
     public uint HeartbeatTick { get; set; }
 }
 
-/// <summary>The settings of the dispatcher.</summary>
+/// <summary>Dispatcher settings.</summary>
 internal sealed record DockerDispatcherConfig
 {
     /// <summary>Gets or sets the time between heartbeats in nanoseconds.</summary>
@@ -87,7 +87,7 @@ internal sealed record DockerDispatcherConfig
     public long HeartbeatPeriod { get; set; }
 }
 
-/// <summary>The settings of the certificate authority.</summary>
+/// <summary>Certificate authority settings.</summary>
 [OmitEmpty]
 internal sealed record DockerCaConfig
 {
@@ -97,19 +97,19 @@ internal sealed record DockerCaConfig
     [JsonPropertyName("ExternalCAs")]
     public List<DockerExternalCa>? ExternalCas { get; set; }
 
-    /// <summary>Gets or sets a new root certificate. Responses do not contain it.</summary>
+    /// <summary>Gets or sets a new root certificate. Never included in responses.</summary>
     [JsonPropertyName("SigningCACert")]
     public string SigningCaCert { get; set; } = "";
 
-    /// <summary>Gets or sets the key of the new root certificate. Responses do not contain it.</summary>
+    /// <summary>Gets or sets the new root certificate's key. Never included in responses.</summary>
     [JsonPropertyName("SigningCAKey")]
     public string SigningCaKey { get; set; } = "";
 
-    /// <summary>Gets or sets a counter. A new value replaces the root certificate.</summary>
+    /// <summary>Gets or sets a counter that triggers root CA rotation when changed.</summary>
     public ulong ForceRotate { get; set; }
 }
 
-/// <summary>An external authority that signs certificates.</summary>
+/// <summary>An external certificate authority.</summary>
 internal sealed record DockerExternalCa
 {
     public string Protocol { get; set; } = "";
@@ -131,13 +131,13 @@ internal sealed record DockerTaskDefaults
     public DockerDriver? LogDriver { get; set; }
 }
 
-/// <summary>The settings for encrypting stored data.</summary>
+/// <summary>Encryption-at-rest settings.</summary>
 internal sealed record DockerEncryptionConfig
 {
     public bool AutoLockManagers { get; set; }
 }
 
-/// <summary>The settings of this node in a request to create or join a cluster.</summary>
+/// <summary>The node settings shared by init and join requests.</summary>
 internal abstract record DockerEntryRequest
 {
     public string ListenAddr { get; set; } = "";
@@ -154,7 +154,7 @@ internal sealed record DockerInitRequest : DockerEntryRequest
 {
     public uint DataPathPort { get; set; }
 
-    /// <summary>Gets or sets whether this manager continues alone, after a majority of the managers was lost.</summary>
+    /// <summary>Gets or sets whether to recover from quorum loss by making this the only manager.</summary>
     public bool ForceNewCluster { get; set; }
 
     public DockerSwarmSpec? Spec { get; set; }
@@ -174,16 +174,16 @@ internal sealed record DockerJoinRequest : DockerEntryRequest
     public string JoinToken { get; set; } = "";
 }
 
-/// <summary>The key that unlocks managers: the request to unlock a manager, and the response with the current key.</summary>
+/// <summary>The manager unlock key, used as both a request and a response body.</summary>
 internal sealed record DockerUnlockKey
 {
     public string UnlockKey { get; set; } = "";
 }
 
-/// <summary>The relation between a node and its cluster, for the description of the node.</summary>
+/// <summary>A node's cluster membership, as shown by <c>docker info</c>.</summary>
 internal sealed record DockerSwarmInfo
 {
-    // Docker's text, with its line breaks.
+    // Matches Docker's warning, including line breaks.
     private static readonly string TwoManagers = """
         WARNING: Running Swarm in a two-manager configuration. This configuration provides
                  no fault tolerance, and poses a high risk to lose control over the cluster.
@@ -214,7 +214,7 @@ internal sealed record DockerSwarmInfo
     [OmitEmpty]
     public DockerSwarm? Cluster { get; set; }
 
-    /// <summary>Gets problems of the cluster that its users must know.</summary>
+    /// <summary>Gets warnings about the cluster's configuration.</summary>
     [OmitEmpty]
     public List<string>? Warnings => Managers == 2 ? [TwoManagers] : null;
 }

@@ -5,7 +5,7 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Clusters;
 
-/// <summary>The routes of the cluster: create, join, leave, change, lock and unlock it.</summary>
+/// <summary>Routes for creating, joining, leaving, updating, locking and unlocking a cluster.</summary>
 internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership membership)
 {
     private static readonly Version HasAddressPools = new(1, 39);

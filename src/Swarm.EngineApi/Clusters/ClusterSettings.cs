@@ -9,16 +9,18 @@ using Swarm.Hosting;
 namespace Swarm.EngineApi.Clusters;
 
 /// <summary>
-/// Converts requests to create or join a cluster into options of the node. Checks all values first, so that a wrong request changes
-/// nothing. If a request does not contain a value, the node uses its own option.
+/// Converts init and join requests into node options. All values are validated up front, so an invalid request changes nothing. Omitted
+/// values fall back to the node's configuration.
 /// </summary>
 internal static class ClusterSettings
 {
-    // The docker command sends this address if the user has selected none.
+    // The docker CLI sends this address when the user doesn't specify one.
     private const string DefaultAddress = "0.0.0.0:2377";
 
     /// <summary>Converts a request to create a cluster.</summary>
-    /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
+    /// <param name="ownAddress">
+    /// The listen address to use if the user didn't specify one, or an empty string for the client's default.
+    /// </param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<ClusterEntryOptions> Read(DockerInitRequest request, string ownAddress)
     {
@@ -37,7 +39,9 @@ internal static class ClusterSettings
     }
 
     /// <summary>Converts a request to join a cluster.</summary>
-    /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
+    /// <param name="ownAddress">
+    /// The listen address to use if the user didn't specify one, or an empty string for the client's default.
+    /// </param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<ClusterEntryOptions> Read(DockerJoinRequest request, string ownAddress) =>
         Read(request, ownAddress, TryFindAdvertise);
@@ -52,7 +56,7 @@ internal static class ClusterSettings
         NodeSpec.Types.Availability? availability = ReadAvailability(request.Availability);
         return options =>
         {
-            // The option of the node names the machine, and the request selects the port.
+            // Combine the configured advertise host with the requested port.
             string own = string.IsNullOrEmpty(options.Advertise)
                 ? ""
                 : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
@@ -63,7 +67,7 @@ internal static class ClusterSettings
         };
     }
 
-    // Docker ignores a wrong address here, because the managers see the address of the node.
+    // Docker ignores an invalid address here, since managers can see the joining node's address.
     private static string? TryFindAdvertise(string text, int port)
     {
         try

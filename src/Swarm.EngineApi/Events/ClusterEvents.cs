@@ -9,15 +9,15 @@ using Swarm.Store;
 namespace Swarm.EngineApi.Events;
 
 /// <summary>
-/// The events of the cluster while this node is a manager. Keeps the last events, because clients can request events from before their
-/// request. The history stays when the node leaves its cluster. Thread-safe.
+/// Publishes cluster events while this node is a manager. Recent events are retained for replay, even after the node leaves the cluster.
+/// Thread-safe.
 /// </summary>
 internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : BackgroundService
 {
-    /// <summary>The number of events in the history, as in Docker.</summary>
+    /// <summary>The number of events to retain, matching Docker.</summary>
     public const int MaxHistory = 256;
 
-    // The node does not notify anybody when its manager part starts.
+    // Poll, because the node raises no notification when its manager starts.
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
@@ -27,7 +27,7 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
     private long _checkedAt = UnixTime.GetNow(time);
     private Task _following = Task.CompletedTask;
 
-    /// <summary>Gets whether this object collects the events of a manager part now.</summary>
+    /// <summary>Gets whether events are currently being collected from a manager.</summary>
     public bool HasManager
     {
         get
@@ -39,8 +39,8 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
         }
     }
 
-    /// <summary>Starts to collect events for a client. It misses no event after this call.</summary>
-    /// <returns>The events. Dispose it after use.</returns>
+    /// <summary>Subscribes a client to all matching events published from this point on.</summary>
+    /// <returns>The subscription, which the caller must dispose.</returns>
     public EventSubscription Subscribe(EventFilter filter)
     {
         FollowManager();
@@ -52,7 +52,7 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
         }
     }
 
-    /// <summary>Adds an event to the history, and sends it to all clients.</summary>
+    /// <summary>Adds an event to the history and sends it to all subscribers.</summary>
     public void Publish(DockerEvent e)
     {
         lock (_lock)
@@ -79,11 +79,11 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
         }
         catch (OperationCanceledException)
         {
-            // The program stops.
+            // The application is shutting down.
         }
     }
 
-    // Each cluster of this node has its own manager part.
+    // The node gets a new manager instance for each cluster it joins, so resubscribe when it changes.
     private void FollowManager()
     {
         lock (_lock)
@@ -95,7 +95,7 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
                 _following = FollowAsync(feed, _checkedAt, _following);
             }
 
-            // After the node has left its cluster, the state of the cluster must not stay in memory.
+            // Assign even when null so that the cluster state can be garbage collected after the node leaves.
             _manager = manager;
             _checkedAt = UnixTime.GetNow(time);
         }
@@ -111,8 +111,8 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
             {
                 while (feed.TryRead(out FeedItem? item))
                 {
-                    // The first item is the current state. Its newest objects are events since the last check. After a later reset, only
-                    // the differences are known.
+                    // The first item is a snapshot, so report the objects created since the last check. For later resets, diff against the
+                    // previous view.
                     IEnumerable<StoreChange> changes;
                     if (!item.IsReset)
                     {
@@ -155,28 +155,28 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
 }
 
 /// <summary>
-/// The events of the cluster for one client. Its memory is limited: if the client stops reading, it misses later events, as with Docker.
+/// One client's subscription to cluster events. The buffer is bounded, so, as in Docker, a client that stops reading misses later events.
 /// </summary>
 /// <param name="filter">Selects the events.</param>
-/// <param name="history">The last events before the subscription, from old to new.</param>
-/// <param name="onDisposed">Ends the subscription.</param>
+/// <param name="history">Recent events from before the subscription, oldest first.</param>
+/// <param name="onDisposed">A callback that unsubscribes.</param>
 internal sealed class EventSubscription(EventFilter filter, IEnumerable<DockerEvent> history, Action<EventSubscription> onDisposed)
     : IDisposable
 {
-    /// <summary>The maximum number of events that wait for the client.</summary>
+    /// <summary>The maximum number of buffered events.</summary>
     public const int MaxWaiting = 1024;
 
     private readonly Channel<DockerEvent> _events = Channel.CreateBounded<DockerEvent>(
         new BoundedChannelOptions(MaxWaiting) { FullMode = BoundedChannelFullMode.DropWrite, SingleReader = true }
     );
 
-    /// <summary>Gets the selected events before the subscription.</summary>
+    /// <summary>Gets the matching events published before the subscription started.</summary>
     public IReadOnlyList<DockerEvent> History { get; } = [.. history.Where(filter.Matches)];
 
-    /// <summary>Gets the selected events since the subscription.</summary>
+    /// <summary>Gets the matching events published since the subscription started.</summary>
     public ChannelReader<DockerEvent> Events => _events.Reader;
 
-    /// <summary>Adds a new event. Never waits.</summary>
+    /// <summary>Queues a matching event without blocking.</summary>
     public void Add(DockerEvent e)
     {
         if (filter.Matches(e))

@@ -12,24 +12,24 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.EngineApi.Events;
 
-/// <summary>An event of the Docker Engine.</summary>
-/// <param name="Time">The time in nanoseconds since 1970.</param>
-/// <param name="Json">The JSON text with its line end.</param>
+/// <summary>A Docker Engine event.</summary>
+/// <param name="Time">The timestamp in Unix nanoseconds.</param>
+/// <param name="Json">The JSON, including its trailing newline.</param>
 internal readonly record struct EngineEvent(long Time, ReadOnlyMemory<byte> Json);
 
-/// <summary>Reads the events of the node's Docker Engine for one client.</summary>
-/// <param name="version">The version of the API that the client uses.</param>
-/// <param name="filters">The filters of the client as JSON. The engine also evaluates them.</param>
-/// <param name="time">The clock for new attempts.</param>
+/// <summary>Reads events from the node's Docker Engine for one client.</summary>
+/// <param name="version">The client's API version.</param>
+/// <param name="filters">The client's filters as JSON, passed through to the engine.</param>
+/// <param name="time">The time provider for retry delays.</param>
 internal sealed class EngineEventReader(INodeEngine engine, Version version, string filters, TimeProvider time)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Opens a stream of events.</summary>
-    /// <param name="since">The time of the oldest event. Null: the engine decides.</param>
-    /// <param name="until">The time at which the stream ends. Null: never.</param>
+    /// <param name="since">The start time, or null for the engine's default.</param>
+    /// <param name="until">The end time, or null to stream indefinitely.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The stream. Null if there is no engine, or if it does not respond.</returns>
+    /// <returns>The stream, or null if the engine is missing or not responding.</returns>
     public Task<Stream?> OpenAsync(long? since, long? until, CancellationToken cancellationToken)
     {
         var path = new StringBuilder("/events?filters=").Append(Uri.EscapeDataString(filters));
@@ -46,8 +46,8 @@ internal sealed class EngineEventReader(INodeEngine engine, Version version, str
         return engine.OpenAsync(path.ToString(), version, cancellationToken);
     }
 
-    /// <summary>Reads the events of a stream until the stream ends, or the connection to the engine is lost.</summary>
-    /// <param name="stream">The stream. This method disposes it. Null has no events.</param>
+    /// <summary>Reads events until the stream ends or the engine connection is lost.</summary>
+    /// <param name="stream">The stream to read and then dispose. Null is treated as empty.</param>
     /// <param name="cancellationToken">Cancels reading.</param>
     public async IAsyncEnumerable<EngineEvent> ReadAsync(Stream? stream, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -61,11 +61,11 @@ internal sealed class EngineEventReader(INodeEngine engine, Version version, str
         }
     }
 
-    /// <summary>Reads new events until the client disconnects. Continues when the engine responds again after a stop.</summary>
-    /// <param name="stream">The first stream. Null if the engine does not respond yet.</param>
-    /// <param name="since">The start of the first stream.</param>
-    /// <param name="until">The time at which the events end. Null: never.</param>
-    /// <param name="cancellationToken">Ends reading.</param>
+    /// <summary>Reads new events until canceled, reconnecting if the engine restarts.</summary>
+    /// <param name="stream">The initial stream, or null if the engine is not responding yet.</param>
+    /// <param name="since">The start time of the initial stream.</param>
+    /// <param name="until">The end time, or null to stream indefinitely.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
     public async IAsyncEnumerable<EngineEvent> FollowAsync(
         Stream? stream,
         long since,
@@ -86,8 +86,8 @@ internal sealed class EngineEventReader(INodeEngine engine, Version version, str
         }
     }
 
-    // Containers join a network of the cluster through a network of the engine. The list of networks does not contain it, so clients receive
-    // only the events of its containers, with the id of the network of the cluster.
+    // Containers join a cluster network through a hidden backing network in the engine. Pass on only its connect and disconnect events,
+    // rewritten with the cluster network's ID.
     private async Task<string?> ShowAsync(string line, CancellationToken cancellationToken)
     {
         if (

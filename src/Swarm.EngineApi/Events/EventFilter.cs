@@ -3,11 +3,11 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Events;
 
-/// <summary>Selects events as Docker does. Immutable.</summary>
-/// <param name="filters">The filters of the client. Docker ignores unknown keys.</param>
+/// <summary>Filters events the way Docker does. Immutable.</summary>
+/// <param name="filters">The client's filters. As in Docker, unknown keys are ignored.</param>
 internal sealed class EventFilter(Filters filters)
 {
-    // Each key matches events of all types: the filter 'container=web' also selects events of a service with this name.
+    // These keys apply to every event type: 'container=web' also matches a service named web.
     private static readonly string[] ObjectKeys =
     [
         "daemon",
@@ -21,10 +21,10 @@ internal sealed class EventFilter(Filters filters)
         "config",
     ];
 
-    // The actions of these events continue after a colon.
+    // These actions are followed by a colon and details, so they are matched by prefix.
     private static readonly string[] LongActions = ["health_status", "exec_create", "exec_start"];
 
-    /// <summary>Gets whether the client receives an event of the cluster.</summary>
+    /// <summary>Checks whether a cluster event passes the filters.</summary>
     public bool Matches(DockerEvent e)
     {
         string name = e.Actor.Attributes.GetValueOrDefault("name", "");

@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Events;
 
-/// <summary>Converts changes of stored objects into Docker's events. Pure.</summary>
+/// <summary>Converts store changes into Docker events.</summary>
 internal static class EventMapping
 {
     public static readonly ObjectKind[] Kinds =
@@ -22,13 +22,13 @@ internal static class EventMapping
 
     private const long NanosecondsPerSecond = 1_000_000_000;
 
-    /// <summary>Describes a change of an object whose kind is in <see cref="Kinds"/>.</summary>
-    /// <param name="now">The current time in nanoseconds. Removed objects have no other time.</param>
+    /// <summary>Creates the event for a change to an object whose kind is in <see cref="Kinds"/>.</summary>
+    /// <param name="now">The current time in Unix nanoseconds, used for removals, which have no stored timestamp.</param>
     public static DockerEvent Describe(StoreChange change, long now)
     {
         IStoreObject o = change.Subject;
 
-        // Unlike in Docker's lists, a name in the spec of a node has priority over its host name.
+        // Unlike in Docker's listings, a node's spec name takes precedence over its hostname.
         string name = o.Name.Length > 0 ? o.Name : ObjectNaming.GetName(o);
         var attributes = new Dictionary<string, string>(StringComparer.Ordinal) { ["name"] = name };
         if (change is { Old: Node oldNode, New: Node node })

@@ -4,10 +4,10 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Events;
 
-/// <summary>An event of the cluster.</summary>
+/// <summary>A cluster event.</summary>
 internal sealed record DockerEvent
 {
-    /// <summary>Gets or sets the kind of the object, for example <c>service</c>.</summary>
+    /// <summary>Gets or sets the object kind, such as <c>service</c>.</summary>
     public string Type { get; set; } = "";
 
     /// <summary>Gets or sets the action: create, update or remove.</summary>
@@ -19,18 +19,18 @@ internal sealed record DockerEvent
     [OmitEmpty]
     public string Scope { get; set; } = "";
 
-    /// <summary>Gets or sets the time in seconds since 1970.</summary>
+    /// <summary>Gets or sets the timestamp in Unix seconds.</summary>
     [JsonPropertyName("time")]
     [OmitEmpty]
     public long Time { get; set; }
 
-    /// <summary>Gets or sets the time in nanoseconds since 1970.</summary>
+    /// <summary>Gets or sets the timestamp in Unix nanoseconds.</summary>
     [JsonPropertyName("timeNano")]
     [OmitEmpty]
     public long TimeNano { get; set; }
 }
 
-/// <summary>The object that an event belongs to.</summary>
+/// <summary>The object that an event is about.</summary>
 internal sealed record DockerEventActor
 {
     [JsonPropertyName("ID")]

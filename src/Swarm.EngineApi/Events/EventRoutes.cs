@@ -6,7 +6,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Events;
 
-/// <summary>The route for the events of the cluster and of the node's Docker Engine.</summary>
+/// <summary>The route that streams cluster and Docker Engine events.</summary>
 internal sealed class EventRoutes(ClusterEvents events, INodeEngine engine, TimeProvider time)
 {
     public static void Map(RouteGroup<EventRoutes> routes) => routes.Get("/events", static (r, request) => r.ReadAsync(request));
@@ -30,19 +30,19 @@ internal sealed class EventRoutes(ClusterEvents events, INodeEngine engine, Time
     }
 }
 
-/// <summary>Sends the events of the cluster and of the Docker Engine to one client, one JSON text in each line.</summary>
-/// <param name="http">The request of the client.</param>
-/// <param name="cluster">The events of the cluster.</param>
-/// <param name="engine">The events of the engine.</param>
+/// <summary>Streams cluster and Docker Engine events to one client as newline-delimited JSON.</summary>
+/// <param name="http">The client's request.</param>
+/// <param name="cluster">The source of cluster events.</param>
+/// <param name="engine">The source of engine events.</param>
 internal sealed class EventStream(HttpContext http, EventSubscription cluster, EngineEventReader engine, TimeProvider time)
 {
-    /// <summary>Sends the events. Completes at the end of the requested time.</summary>
-    /// <param name="since">The time of the oldest event in nanoseconds. Null: only new events.</param>
-    /// <param name="until">The time at which the stream ends. Null: never.</param>
-    /// <param name="stop">Ends the stream when the client has disconnected, or the program stops.</param>
+    /// <summary>Streams events until the end of the requested time range.</summary>
+    /// <param name="since">The start time in Unix nanoseconds. If neither time is given, only new events are sent.</param>
+    /// <param name="until">The end time, or null to stream indefinitely.</param>
+    /// <param name="stop">Canceled when the client disconnects or the application stops.</param>
     public async Task SendAsync(long? since, long? until, CancellationToken stop)
     {
-        // The engine does not say where its history ends. So one request reads the events until now, and another one the later events.
+        // The engine doesn't mark where its history ends, so request past and live events separately.
         long now = UnixTime.GetNow(time);
         bool isPast = until <= now;
         List<EngineEvent> history = since is null && until is null ? [] : await ReadHistoryAsync(since, isPast ? until!.Value : now, stop);
@@ -72,7 +72,7 @@ internal sealed class EventStream(HttpContext http, EventSubscription cluster, E
             events.Add(e);
         }
 
-        // Events with the same time keep their order.
+        // OrderBy is stable, so events with equal timestamps keep their order.
         return [.. events.OrderBy(static e => e.Time)];
     }
 
@@ -87,7 +87,7 @@ internal sealed class EventStream(HttpContext http, EventSubscription cluster, E
         }
         catch (OperationCanceledException) when (ended.IsCancellationRequested)
         {
-            // The response ends normally. If the client has disconnected, nobody reads its end.
+            // Complete the response normally, which is harmless if the client has disconnected.
         }
     }
 
@@ -122,6 +122,6 @@ internal sealed class EventStream(HttpContext http, EventSubscription cluster, E
 
     private static ReadOnlyMemory<byte> Write(DockerEvent e) => EngineJson.Write(e, escapesHtml: true);
 
-    // Timers have a maximum of some weeks. No client waits longer.
+    // Clamp to the timer limit of a few weeks, which is longer than clients wait in practice.
     private static TimeSpan GetDelay(long nanoseconds) => TimeSpan.FromMilliseconds(Math.Min((nanoseconds / 1_000_000) + 1, int.MaxValue));
 }

@@ -10,15 +10,15 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.EngineApi.Forwarding;
 
-/// <summary>A Docker Engine that receives the requests for containers, images and so on. Thread-safe.</summary>
-/// <param name="connector">Opens the connections to the engine.</param>
-/// <param name="forwarder">Forwards ordinary requests.</param>
+/// <summary>Forwards container, image and other non-cluster requests to a Docker Engine. Thread-safe.</summary>
+/// <param name="connector">Opens connections to the engine.</param>
+/// <param name="forwarder">Forwards non-upgrade requests.</param>
 /// <param name="time">The clock for timeouts.</param>
 internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForwarder forwarder, TimeProvider time) : INodeEngine, IDisposable
 {
     private static readonly ForwarderRequestConfig Config = new()
     {
-        // Some requests wait for days, for example for the end of a container.
+        // Some requests, such as waiting for a container to exit, can be idle for days.
         ActivityTimeout = Timeout.InfiniteTimeSpan,
         Version = HttpVersion.Version11,
         VersionPolicy = HttpVersionPolicy.RequestVersionExact,
@@ -42,7 +42,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
             return;
         }
 
-        // The path of a client can contain a newer version than the engine supports.
+        // The client may request a newer API version than the engine supports.
         string prefix = EngineTransformer.GetPrefix(request.Version < newest ? request.Version : newest);
         LongRequest.RemoveLimits(http);
         using CancellationTokenSource stop = LongRequest.CreateStop(http);
@@ -54,7 +54,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 
         ForwarderError error = await forwarder.SendAsync(http, prefix, _link.Client, Config, EngineTransformer.Instance, stop.Token);
 
-        // After the start of the response, the forwarder has closed the connection.
+        // If the response had already started, the forwarder has closed the connection.
         if (error != ForwarderError.None && !http.Response.HasStarted)
         {
             Exception cause = http.Features.Get<IForwarderErrorFeature>()?.Exception ?? new IOException(error.ToString());

@@ -7,23 +7,23 @@ using Swarm.Runtime.Docker.Internal;
 namespace Swarm.EngineApi.Forwarding;
 
 /// <summary>
-/// The connections to one Docker Engine. Each use first checks that the engine responds. So a request to a stopped engine fails soon, and
-/// nobody must restart anything when the engine is back. Thread-safe.
+/// Manages connections to a Docker Engine. The engine is pinged before each use, so requests fail fast while it is down and recover
+/// automatically when it returns. Thread-safe.
 /// </summary>
 internal sealed class EngineLink : IDisposable
 {
-    /// <summary>The address in requests to the engine. The connector defines the real address.</summary>
+    /// <summary>The placeholder base URL for engine requests. The connector determines the actual endpoint.</summary>
     public const string BaseAddress = "http://docker";
 
-    /// <summary>The header with which this API identifies itself to its own program.</summary>
+    /// <summary>The response header that lets this process recognize its own API.</summary>
     public const string IdentityHeader = "Swarm-Api-Identity";
 
-    /// <summary>The maximum time until the engine responds to a check.</summary>
+    /// <summary>How long to wait for the engine to answer a ping.</summary>
     public static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
 
-    // After this time, a check is sent again, because the first one can be lost.
+    // A ping that is unanswered for this long is presumed lost, so that a new one can be sent.
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Lock _lock = new();
@@ -31,8 +31,8 @@ internal sealed class EngineLink : IDisposable
     private readonly TimeProvider _time;
     private Check? _check;
 
-    /// <summary>Creates the object. Does not connect yet.</summary>
-    /// <param name="connector">Opens the connections.</param>
+    /// <summary>Initializes a new instance without connecting.</summary>
+    /// <param name="connector">Opens connections to the engine.</param>
     /// <param name="time">The clock for timeouts.</param>
     public EngineLink(DockerEngineConnector connector, TimeProvider time)
     {
@@ -41,24 +41,26 @@ internal sealed class EngineLink : IDisposable
         Client = CreateClient();
     }
 
-    /// <summary>Gets the identity of this program. Its API sends it, so that this class finds an engine address that is its own.</summary>
+    /// <summary>
+    /// Gets a unique ID for this process. The API returns it so that an engine address that loops back here can be detected.
+    /// </summary>
     public static string Identity { get; } = SystemIdGenerator.Instance.NewId();
 
-    /// <summary>Gets the client for ordinary requests.</summary>
+    /// <summary>Gets the client for non-upgrade requests.</summary>
     public HttpMessageInvoker Client { get; }
 
-    /// <summary>Gets whether there is an engine. A stopped engine usually still has a socket.</summary>
+    /// <summary>Gets whether an engine is present, even if stopped. A stopped engine usually leaves its socket in place.</summary>
     public bool Exists => _connector.Endpoint.Scheme != "unix" || File.Exists(_connector.Endpoint.LocalPath);
 
-    /// <summary>Checks that the engine responds.</summary>
-    /// <returns>The newest version of the API that both the engine and this package support.</returns>
-    /// <exception cref="EngineApiException">The engine does not respond. The text says what to do.</exception>
+    /// <summary>Checks that the engine is responding.</summary>
+    /// <returns>The newest API version supported by both the engine and this package.</returns>
+    /// <exception cref="EngineApiException">The engine is not responding.</exception>
     public async Task<Version> CheckAsync(CancellationToken cancellationToken)
     {
         Check check;
         lock (_lock)
         {
-            // All requests wait for the same response. So only the first request after a stop waits for the complete time.
+            // Requests share the in-flight ping, so only the first one after an outage begins waits for the full timeout.
             check = _check = _check is null || _check.Ping.IsCompleted ? StartCheck() : _check;
         }
 
@@ -72,8 +74,8 @@ internal sealed class EngineLink : IDisposable
         }
     }
 
-    /// <summary>Creates a client with its own connections.</summary>
-    /// <param name="connected">Receives each new connection. Null if nobody needs them.</param>
+    /// <summary>Creates a client with a dedicated connection pool.</summary>
+    /// <param name="connected">An optional callback invoked for each new connection.</param>
     public HttpMessageInvoker CreateClient(Action<Stream>? connected = null) =>
         new(
             new SocketsHttpHandler
@@ -97,7 +99,7 @@ internal sealed class EngineLink : IDisposable
     /// <summary>Creates the error for a failed request.</summary>
     public EngineApiException CreateError(Exception cause) => EngineApiException.Unavailable(_connector.DescribeError(cause));
 
-    /// <summary>Gets whether an exception means that the engine cannot be reached, or that it ended the connection.</summary>
+    /// <summary>Checks whether an exception means that the engine is unreachable or closed the connection.</summary>
     public static bool IsConnectionError(Exception error) =>
         error is HttpRequestException or IOException or SocketException or SwarmException or ObjectDisposedException;
 
@@ -158,7 +160,7 @@ internal sealed class EngineLink : IDisposable
                 + "Check the engine, for example with 'systemctl status docker'."
         );
 
-    /// <param name="Ping">The response. It can still arrive after the timeout.</param>
-    /// <param name="Result">The response within the timeout.</param>
+    /// <param name="Ping">The ping, which may complete after the timeout.</param>
+    /// <param name="Result">The ping with the response timeout applied.</param>
     private sealed record Check(Task<Version> Ping, Task<Version> Result);
 }

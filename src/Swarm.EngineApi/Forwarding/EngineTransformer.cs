@@ -7,20 +7,19 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Swarm.EngineApi.Forwarding;
 
 /// <summary>
-/// Changes requests for the engine and its responses: the version in the path becomes a version that the engine supports, and responses
-/// have the headers of this API.
+/// Rewrites forwarded requests to use an API version that the engine supports, and responses to carry this API's headers.
 /// </summary>
 internal sealed class EngineTransformer : HttpTransformer
 {
-    // The engine describes itself in these headers. But clients must see the version of this API.
+    // Drop the engine's identifying headers so that clients see this API's values.
     private static readonly string[] OwnHeaders = ["Api-Version", "Docker-Experimental", "Ostype", "Server"];
 
     private EngineTransformer() { }
 
-    /// <summary>Gets the only instance.</summary>
+    /// <summary>Gets the singleton instance.</summary>
     public static EngineTransformer Instance { get; } = new();
 
-    /// <summary>Gets the path of a request without its version.</summary>
+    /// <summary>Gets the request path without its version prefix.</summary>
     public static PathString GetPath(HttpContext http)
     {
         PathString path = http.Request.Path;
@@ -29,7 +28,7 @@ internal sealed class EngineTransformer : HttpTransformer
             : path;
     }
 
-    /// <summary>Gets the start of the address for requests with a version.</summary>
+    /// <summary>Gets the engine URL prefix for an API version.</summary>
     public static string GetPrefix(Version version) => $"{EngineLink.BaseAddress}/v{version}";
 
     public override async ValueTask TransformRequestAsync(
@@ -68,7 +67,7 @@ internal sealed class EngineTransformer : HttpTransformer
         await base.TransformResponseAsync(httpContext, proxyResponse, cancellationToken);
         if (proxyResponse.Content.Headers.ContentLength is null)
         {
-            // 'docker run' waits for the headers of a response before it starts the container. The body follows when the container ends.
+            // 'docker run' waits for the response headers before starting the container, but the body arrives only when it exits.
             await httpContext.Response.Body.FlushAsync(cancellationToken);
         }
 

@@ -7,13 +7,13 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Forwarding;
 
-/// <summary>The routes that the Docker Engine of the node handles: all requests that do not belong to the cluster.</summary>
+/// <summary>Forwards all non-cluster requests to the node's Docker Engine.</summary>
 internal sealed class ForwardedRoutes(INodeEngine engine)
 {
     private const string TaskFilter = "is-task";
     private const string TaskLabel = "com.docker.swarm.task.id";
 
-    // The engine also has these paths, but for a cluster of its own.
+    // Never forward these, because the engine would apply them to its built-in swarm mode.
     private static readonly PathString[] ClusterPaths = ["/swarm", "/nodes", "/services", "/tasks", "/secrets", "/configs"];
 
     public static void Map(RouteGroup<ForwardedRoutes> routes)
@@ -27,7 +27,7 @@ internal sealed class ForwardedRoutes(INodeEngine engine)
             ? throw EngineApiException.NoRoute()
             : engine.ForwardAsync(request);
 
-    // The engine does not know which containers are tasks of the cluster.
+    // Apply the is-task filter here, because the engine doesn't know which containers are cluster tasks.
     private async Task ListAsync(EngineRequest request)
     {
         string text = request.Query("filters");
@@ -41,7 +41,7 @@ internal sealed class ForwardedRoutes(INodeEngine engine)
             return;
         }
 
-        // A limit applies to the selected containers. It includes containers that have ended.
+        // The limit applies after filtering and implies that stopped containers are included.
         _ = int.TryParse(request.Query("limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int limit);
         filters.Remove(TaskFilter);
         string all = limit > 0 || request.Flag("all") ? "1" : "0";
@@ -53,7 +53,7 @@ internal sealed class ForwardedRoutes(INodeEngine engine)
         );
         if (found is not { RootElement.ValueKind: JsonValueKind.Array })
         {
-            // The engine responds with the reason.
+            // Forward the request so that the client gets the engine's error.
             await engine.ForwardAsync(request);
             return;
         }

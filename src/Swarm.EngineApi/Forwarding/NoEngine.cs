@@ -5,16 +5,16 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Forwarding;
 
-/// <summary>Handles the requests for the Docker Engine on a node without an engine.</summary>
-/// <param name="problem">The error text for clients.</param>
+/// <summary>Handles Docker Engine requests on a node that has no engine.</summary>
+/// <param name="problem">The error message to return to clients.</param>
 internal sealed class NoEngine(string problem) : INodeEngine
 {
-    /// <summary>The error text if the application has configured no engine.</summary>
+    /// <summary>The error message used when no engine is configured.</summary>
     public const string NotConfigured =
         "This node has no Docker Engine, so only commands for the swarm work. "
         + "Start an engine, and set its address with DockerEngineApiOptions.Engine.";
 
-    // The first parts of all paths that only an engine can handle.
+    // The first segments of the paths that require an engine.
     private static readonly string[] EnginePaths =
     [
         "auth",
@@ -51,7 +51,7 @@ internal sealed class NoEngine(string problem) : INodeEngine
 
     public Task<string?> FindProblemAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(problem);
 
-    // 'docker inspect NAME' searches for containers, images and so on before services. It continues only after the status 404.
+    // 'docker inspect NAME' tries containers, images and so on before services, and moves on only after a 404.
     private EngineApiException FindError(string[] path) =>
         path switch
         {

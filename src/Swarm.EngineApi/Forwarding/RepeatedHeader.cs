@@ -5,17 +5,17 @@ using System.Text;
 namespace Swarm.EngineApi.Forwarding;
 
 /// <summary>
-/// Writes a header as often as the client has sent it. .NET joins the values with commas. Docker Engines then see only one value, so they
-/// do not find the files of <c>docker build</c>. Thread-safe.
+/// An encoding that writes each value of a repeated header on a separate line. .NET normally joins them with commas, which Docker Engine
+/// reads as a single value, leaving <c>docker build</c> unable to find its files. Thread-safe.
 /// </summary>
 internal sealed class RepeatedHeader(string name) : Encoding
 {
-    // Half of a surrogate pair. No header of a client contains it, because it has no valid form in UTF-8.
+    // A lone surrogate can't be encoded in UTF-8, so it never appears in a client's header.
     private const string Separator = "\uD800";
 
     private readonly string _next = $"\r\n{name}: ";
 
-    /// <summary>Prepares the headers of a request that contain several values.</summary>
+    /// <summary>Marks a request's multi-value headers to be written as separate lines.</summary>
     public static void Keep(HttpRequestHeaders headers)
     {
         foreach ((string name, HeaderStringValues values) in headers.NonValidated.Where(static h => h.Value.Count > 1).ToArray())

@@ -13,21 +13,22 @@ using Swarm.Unix.Internal;
 namespace Swarm.EngineApi.Forwarding;
 
 /// <summary>
-/// Forwards requests that turn their connection into a stream in both directions: <c>exec</c>, <c>attach</c> and the sessions of builds. It
-/// passes on the end of each direction.
+/// Forwards requests that upgrade to a bidirectional stream (<c>exec</c>, <c>attach</c> and build sessions), propagating half-closes.
 /// </summary>
 /// <remarks>
-/// YARP cannot do this. It closes both directions together, and it does not support an upgrade of a request with a body, which
-/// <c>docker exec</c> sends. The output uses the response of the web server. The input comes directly from the connection, after the body.
+/// YARP can't be used because it closes both directions together and doesn't support upgrade requests with a body, which <c>docker exec</c>
+/// sends. Output is written to the HTTP response, while input after the body is read directly from the transport.
 /// </remarks>
 internal static class UpgradeForwarder
 {
-    /// <summary>Forwards a request with the header <c>Upgrade</c>.</summary>
+    /// <summary>Forwards a request that has an <c>Upgrade</c> header.</summary>
     /// <param name="http">The request.</param>
     /// <param name="link">The connections to the engine.</param>
-    /// <param name="prefix">The start of the engine's address.</param>
-    /// <param name="stop">Cancelled when the client has disconnected, or the program stops.</param>
-    /// <exception cref="EngineApiException">The engine cannot be reached, or the web server does not support this.</exception>
+    /// <param name="prefix">The engine URL prefix.</param>
+    /// <param name="stop">Canceled when the client disconnects or the application stops.</param>
+    /// <exception cref="EngineApiException">
+    /// The engine is unreachable, or the web server does not support raw connection access.
+    /// </exception>
     public static async Task ForwardAsync(HttpContext http, EngineLink link, string prefix, CancellationToken stop)
     {
         if (
@@ -98,7 +99,7 @@ internal static class UpgradeForwarder
         return message;
     }
 
-    // The engine ends its direction when the process or the container has ended. It reads no input after that, so this ends the request.
+    // The engine closes its side when the process or container exits and reads no further input, so that completes the request.
     private static async Task CopyAsync(HttpContext http, PipeReader input, Stream engine, Stream connection, CancellationToken stop)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -109,7 +110,7 @@ internal static class UpgradeForwarder
         }
         catch (Exception e) when (e is OperationCanceledException || EngineLink.IsConnectionError(e))
         {
-            // Only a broken connection shows the client that the output is incomplete.
+            // Aborting is the only way to tell the client that the output is incomplete.
             http.Abort();
         }
 
@@ -136,15 +137,15 @@ internal static class UpgradeForwarder
         }
         catch (ConnectionResetException)
         {
-            // The client has disconnected, so nobody reads the output.
+            // The client disconnected, so stop copying output too.
             await ended.CancelAsync();
         }
         catch (Exception e) when (e is OperationCanceledException || EngineLink.IsConnectionError(e))
         {
-            // The engine reads no more input. Its output can still continue.
+            // The engine stopped reading input, but may still send output.
         }
     }
 
-    // Ends one direction of the connection. The engine then closes the standard input of the process.
+    // Half-closes the connection, which makes the engine close the process's stdin.
     private static Task EndAsync(Stream connection) => Connections.EndOutputAsync(connection);
 }

@@ -11,10 +11,10 @@ using Swarm.EngineApi.Forwarding;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>The services that each web server with Docker's Engine API needs.</summary>
+/// <summary>Registers the services needed by any web server that hosts the Docker Engine API.</summary>
 internal static class ApiServerServices
 {
-    /// <summary>Adds the services once.</summary>
+    /// <summary>Adds the services unless they are already registered.</summary>
     public static void AddApiServer(this IServiceCollection services)
     {
         if (services.Any(static s => s.ImplementationType == typeof(ClientTransport)))
@@ -40,7 +40,7 @@ internal static class ApiServerServices
         services.TryAddSingleton(TimeProvider.System);
         services.AddHttpForwarder();
 
-        // The web server uses the last factory that supports an address.
+        // Kestrel uses the last registered factory that can bind an endpoint.
         services.AddSingleton<IConnectionListenerFactory, ClientTransport>();
     }
 }

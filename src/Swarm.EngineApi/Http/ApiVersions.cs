@@ -8,21 +8,21 @@ namespace Swarm.EngineApi.Http;
 /// <summary>Negotiates the Engine API version, which a client selects in the path: <c>/v1.50/services</c>.</summary>
 internal static class ApiVersions
 {
-    /// <summary>The newest version that clients can use. Requests without a version use it, too.</summary>
+    /// <summary>The newest supported version, and the default for unversioned requests.</summary>
     public static readonly Version Newest = new(1, 51);
 
-    /// <summary>The oldest version that clients can use.</summary>
+    /// <summary>The oldest supported version.</summary>
     public static readonly Version Oldest = new(1, 24);
 
-    /// <summary>Parses the version in a path. It consists only of digits and dots. Missing numbers are 0.</summary>
+    /// <summary>Parses a path version made of digits and dots. Missing components default to 0.</summary>
     public static Version Parse(string text)
     {
         string[] numbers = text.Split('.');
         return new Version(ParseNumber(numbers[0]), numbers.Length > 1 ? ParseNumber(numbers[1]) : 0);
     }
 
-    /// <summary>Gets the version of a request.</summary>
-    /// <param name="requested">The version in the path. Null if there is none.</param>
+    /// <summary>Determines the API version for a request.</summary>
+    /// <param name="requested">The version in the path, or null if there is none.</param>
     /// <exception cref="EngineApiException">The version is too old or too new.</exception>
     public static Version Negotiate(string? requested)
     {
@@ -42,7 +42,7 @@ internal static class ApiVersions
         return version;
     }
 
-    // A number without an end is newer than each version.
+    // Treat a number that overflows as newer than any version.
     private static int ParseNumber(string digits)
     {
         if (digits.Length == 0)
@@ -59,7 +59,7 @@ internal static class ApiVersions
     }
 }
 
-/// <summary>Separates versions in paths from other names that start with the letter v, for example <c>/volumes</c>.</summary>
+/// <summary>Distinguishes version prefixes from other path segments that start with "v", such as <c>/volumes</c>.</summary>
 internal sealed class ApiVersionConstraint : IRouteConstraint
 {
     /// <summary>The name of this constraint in route patterns.</summary>

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.EngineApi.Forwarding;
 
-/// <summary>The socket transport of the web server. It adds a <see cref="ClientConnection"/> to each connection.</summary>
+/// <summary>Wraps Kestrel's socket transport to add a <see cref="ClientConnection"/> feature to each connection.</summary>
 internal sealed class ClientTransport(IOptions<SocketTransportOptions> options, ILoggerFactory loggers)
     : IConnectionListenerFactory,
         IConnectionListenerFactorySelector
@@ -41,9 +41,8 @@ internal sealed class ClientTransport(IOptions<SocketTransportOptions> options, 
 }
 
 /// <summary>
-/// The connection of a client. When a client ends its direction of a connection, the web server closes the connection. But
-/// <c>echo hi | docker exec -i C cat</c> ends its direction first, and then waits for the output. So a request can keep the connection
-/// open. Thread-safe.
+/// Lets a request keep a half-closed connection open. Kestrel normally closes the connection when the client shuts down its side, but
+/// <c>echo hi | docker exec -i C cat</c> does exactly that before waiting for output. Thread-safe.
 /// </summary>
 #pragma warning disable CA1001 // The web server uses the token until the end of the connection. The source has no timer.
 internal sealed class ClientConnection
@@ -54,7 +53,7 @@ internal sealed class ClientConnection
 
     private ClientConnection() { }
 
-    /// <summary>Adds this feature to a new connection, before the web server uses the connection.</summary>
+    /// <summary>Adds this feature to a new connection. Must be called before the web server uses it.</summary>
     public static void Add(ConnectionContext connection)
     {
         var client = new ClientConnection();
@@ -64,8 +63,8 @@ internal sealed class ClientConnection
     }
 
     /// <summary>
-    /// Keeps the connection open after the client has ended its direction. Each response must then close the connection at its end. The web
-    /// server notices that the client has disconnected when it sends the next output.
+    /// Keeps the connection open after the client half-closes it. The response must then close the connection when it completes. A client
+    /// disconnect is detected on the next write.
     /// </summary>
     public void StayOpen() => _staysOpen = true;
 

@@ -7,9 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>
-/// Creates Docker's errors for rules that our managers describe in other words. Most other texts of our managers are equal to Docker's.
-/// </summary>
+/// <summary>Translates the few manager errors whose wording differs from Docker's.</summary>
 internal static class DockerTexts
 {
     private static readonly FrozenDictionary<string, (StatusCode Code, string Text)> Rules = new Dictionary<
@@ -34,14 +32,14 @@ internal static class DockerTexts
         ["port-ingress-network"] = (StatusCode.FailedPrecondition, "service needs ingress network, but no ingress network is present"),
     }.ToFrozenDictionary(StringComparer.Ordinal);
 
-    /// <summary>Finds the response to an error of a manager.</summary>
-    /// <returns>The response. Null if the manager has Docker's text.</returns>
+    /// <summary>Finds Docker's equivalent of a manager error.</summary>
+    /// <returns>The translated error, or null if the original message should be used.</returns>
     public static EngineApiException? Find(SwarmException error) =>
         (error.Reason, error.Arguments) switch
         {
             ("constraint", [_, string constraint]) => EngineErrors.Create(StatusCode.Unknown, DescribeConstraint(constraint)),
 
-            // Go writes small numbers with a small letter: 1e-05.
+            // Go uses a lowercase exponent: 1e-05.
             ("cpu-floor", _) => EngineErrors.Create(
                 StatusCode.InvalidArgument,
                 error.Message.Replace("E-", "e-", StringComparison.Ordinal)
@@ -60,8 +58,8 @@ internal static class DockerTexts
             _ => null,
         };
 
-    /// <summary>Replaces the commands of <c>swarmctl</c> in an error, because the user has the docker command.</summary>
-    /// <returns>The text with the same advice for the docker command.</returns>
+    /// <summary>Replaces <c>swarmctl</c> commands in an error message with their docker CLI equivalents.</summary>
+    /// <returns>The rewritten message.</returns>
     public static string UseDockerCommands(string text) =>
         text.Replace("'swarmctl cluster inspect default'", "'docker swarm join-token worker'", StringComparison.Ordinal);
 
@@ -82,7 +80,7 @@ internal static class DockerTexts
 
     private static bool HasSeveral(string names) => names.Contains(',', StringComparison.Ordinal);
 
-    // A manager of another version can send fewer arguments.
+    // A manager running a different version may send fewer arguments.
     private static string? Format(string text, IReadOnlyList<object?> arguments)
     {
         try

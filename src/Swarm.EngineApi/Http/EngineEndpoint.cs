@@ -8,13 +8,13 @@ using Swarm.Dashboard.Http;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>Runs the route of a request. Adds the headers that each response has, and converts exceptions into error responses.</summary>
+/// <summary>Invokes route handlers, adding common response headers and converting exceptions into error responses.</summary>
 internal static class EngineEndpoint
 {
-    /// <summary>The part of the path that contains the version.</summary>
+    /// <summary>The name of the route parameter that holds the API version.</summary>
     public const string VersionPart = "version";
 
-    /// <summary>The version of the Docker Engine whose behaviour this package has.</summary>
+    /// <summary>The Docker Engine version that this package emulates.</summary>
     public const string EngineVersion = "28.5.2";
 
     /// <summary>Handles a request.</summary>
@@ -35,7 +35,7 @@ internal static class EngineEndpoint
         }
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
-            // The client disconnected, so nobody reads a response.
+            // The client disconnected, so no response is needed.
         }
         catch (Exception e)
         {
@@ -47,7 +47,7 @@ internal static class EngineEndpoint
 
             if (http.Response.HasStarted)
             {
-                // Only a broken connection shows the client that the response is incomplete.
+                // Aborting is the only way to tell the client that the response is incomplete.
                 http.Abort();
                 return;
             }
@@ -60,7 +60,7 @@ internal static class EngineEndpoint
         }
     }
 
-    /// <summary>Responds to the request with which each client starts: it selects the version, and reads the state of the node.</summary>
+    /// <summary>Answers the initial ping, which clients use to negotiate the API version and read the node's state.</summary>
     public static Task WritePingAsync(EngineRequest request, string swarmState)
     {
         IHeaderDictionary headers = request.Http.Response.Headers;
@@ -80,7 +80,7 @@ internal static class EngineEndpoint
         headers.Server = $"Docker/{EngineVersion} (linux)";
     }
 
-    // Clients that are too old expect a text, not JSON.
+    // Clients older than the minimum API version expect plain text rather than JSON.
     private static async Task WriteErrorAsync(HttpContext http, EngineApiException error, bool isPlainText)
     {
         var response = new EngineRequest(http, ApiVersions.Newest, maxBodyBytes: 0);

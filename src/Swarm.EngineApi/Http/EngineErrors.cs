@@ -7,15 +7,12 @@ using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>
-/// Converts errors of managers into the errors that Docker returns. Docker shows them with the prefix of its gRPC library, and clients
-/// compare this text.
-/// </summary>
+/// <summary>Converts manager errors into Docker's format, including the gRPC prefix that clients match on.</summary>
 internal static class EngineErrors
 {
-    /// <summary>Finds the response to an error.</summary>
-    /// <param name="error">Any exception of a route.</param>
-    /// <returns>The response. Null if the error is a defect in this software.</returns>
+    /// <summary>Maps an exception to an error response.</summary>
+    /// <param name="error">An exception thrown by a route handler.</param>
+    /// <returns>The response, or null if the exception is unexpected and indicates a bug.</returns>
     public static EngineApiException? Find(Exception error) =>
         error switch
         {
@@ -26,13 +23,13 @@ internal static class EngineErrors
             _ => null,
         };
 
-    /// <summary>Creates an error in the form of Docker's gRPC errors.</summary>
-    /// <param name="code">The code. It also selects the HTTP status.</param>
-    /// <param name="text">The text after the prefix.</param>
+    /// <summary>Creates an error in Docker's gRPC error format.</summary>
+    /// <param name="code">The gRPC code, which also determines the HTTP status.</param>
+    /// <param name="text">The message that follows the prefix.</param>
     public static EngineApiException Create(StatusCode code, string text) =>
         new(GetStatus(code), $"rpc error: code = {(code == StatusCode.Cancelled ? "Canceled" : code.ToString())} desc = {text}");
 
-    // Most texts of our managers are equal to SwarmKit's texts. These rules have another code or text.
+    // Most manager errors already match SwarmKit's. These need a different code or message.
     private static EngineApiException Convert(SwarmException error) =>
         (error.Reason, error.Arguments) switch
         {
@@ -52,7 +49,7 @@ internal static class EngineErrors
             _ => DockerTexts.Find(error) ?? Create(GetCode(error), error.Message),
         };
 
-    // SwarmKit's managers send no exact code, so their gRPC code is the exact one.
+    // SwarmKit managers don't send our error code trailer, so use their gRPC status as is.
     private static StatusCode GetCode(SwarmException error) =>
         error.InnerException is RpcException failed
         && failed.Trailers.GetValue(RpcErrors.CodeTrailer) is null

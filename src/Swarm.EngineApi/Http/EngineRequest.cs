@@ -12,47 +12,46 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Http;
 
 /// <summary>
-/// A request of a client, and its response. A route reports an error with an exception: an
-/// <see cref="EngineApiException"/> with Docker's text, or the exception of a call to a manager.
+/// Wraps an Engine API request and its response. Routes report errors by throwing an <see cref="EngineApiException"/> with Docker's
+/// message, or by letting a manager call's exception propagate.
 /// </summary>
 /// <param name="http">The HTTP request.</param>
-/// <param name="version">The version of the API that the client uses.</param>
-/// <param name="maxBodyBytes">The maximum size of a body that is read.</param>
+/// <param name="version">The client's API version.</param>
+/// <param name="maxBodyBytes">The maximum body size to read, in bytes.</param>
 internal sealed class EngineRequest(HttpContext http, Version version, int maxBodyBytes)
 {
     private const int ChunkBytes = 16 * 1024;
 
-    /// <summary>Gets the HTTP request and its response.</summary>
+    /// <summary>Gets the HTTP context.</summary>
     public HttpContext Http => http;
 
-    /// <summary>Gets the version of the API that the client uses.</summary>
+    /// <summary>Gets the client's API version.</summary>
     public Version Version => version;
 
-    /// <summary>Gets the token that is cancelled when the client disconnects.</summary>
+    /// <summary>Gets a token that is canceled when the client disconnects.</summary>
     public CancellationToken Aborted => http.RequestAborted;
 
     /// <summary>
-    /// Gets whether the client accepts an earlier state while the managers have no leader. HTTP has a directive for this. If it limits the
-    /// age, the client gets only the current state. The variable DOCKER_CUSTOM_HEADERS adds the directive to the requests of the
-    /// <c>docker</c> command.
+    /// Gets whether the client accepts stale reads when there is no leader. Clients opt in by sending <c>Cache-Control: max-stale</c>
+    /// without an age limit; with the <c>docker</c> CLI, use DOCKER_CUSTOM_HEADERS.
     /// </summary>
     public bool AcceptsEarlierState =>
         HttpMethods.IsGet(http.Request.Method) && http.Request.GetTypedHeaders().CacheControl is { MaxStale: true, MaxStaleLimit: null };
 
-    /// <summary>Gets whether the response contains an earlier state, because the managers have no leader.</summary>
+    /// <summary>Gets whether the response is marked as stale because there is no leader.</summary>
     public bool HasEarlierState => http.Response.Headers.Warning.Count > 0;
 
-    /// <summary>Gets a part of the path, for example the id of a service.</summary>
-    /// <param name="name">The name of the part in the pattern of the route.</param>
+    /// <summary>Gets a route value, such as a service ID.</summary>
+    /// <param name="name">The route parameter name.</param>
     public string Path(string name) => http.GetRouteValue(name) as string ?? "";
 
-    /// <summary>Gets a value of the query. Empty if there is none.</summary>
+    /// <summary>Gets a query parameter, or an empty string if it is missing.</summary>
     public string Query(string name) => http.Request.Query[name] is [{ } first, ..] ? first : "";
 
-    /// <summary>Gets a boolean of the query. Each text is true, except an empty text, 0, no, false and none.</summary>
+    /// <summary>Gets a Boolean query parameter. Any non-empty value other than 0, no, false or none counts as true.</summary>
     public bool Flag(string name) => Query(name).Trim().ToUpperInvariant() is not ("" or "0" or "NO" or "FALSE" or "NONE");
 
-    /// <summary>Gets a boolean of the query. False if there is none.</summary>
+    /// <summary>Gets a strictly parsed Boolean query parameter, or false if it is missing.</summary>
     /// <exception cref="EngineApiException">The value is not a boolean.</exception>
     public bool StrictFlag(string name)
     {
@@ -65,9 +64,9 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
             );
     }
 
-    /// <summary>Gets the version of the object that the client read before its update.</summary>
-    /// <param name="kind">The kind of the object as in Docker's error text, for example <c>service</c>.</param>
-    /// <exception cref="EngineApiException">The query contains no valid version.</exception>
+    /// <summary>Gets the object version that the client's update is based on.</summary>
+    /// <param name="kind">The object kind to use in the error message, such as <c>service</c>.</param>
+    /// <exception cref="EngineApiException">The version parameter is missing or invalid.</exception>
     public ulong ObjectVersion(string kind) =>
         GoText.TryParseUnsigned(Query("version"), out ulong value, out string error)
             ? value
@@ -76,11 +75,11 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
             );
 
     /// <summary>Gets the filters of a list request.</summary>
-    /// <exception cref="EngineApiException">The filters are not valid, or contain another key.</exception>
+    /// <exception cref="EngineApiException">The filters are malformed or contain an unsupported key.</exception>
     public Filters ReadFilters(params ReadOnlySpan<string> keys) => Filters.Parse(Query("filters")).Accept(keys);
 
-    /// <summary>Reads the body as an object that can be changed.</summary>
-    /// <returns>The object. Null if the body is no valid object. Then the engine reports the error.</returns>
+    /// <summary>Reads the body as a mutable JSON object.</summary>
+    /// <returns>The object, or null if the body is not a valid JSON object, which is left for the engine to report.</returns>
     /// <exception cref="EngineApiException">The body is too large.</exception>
     public async Task<JsonObject?> TryReadObjectAsync()
     {
@@ -110,9 +109,9 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
     }
 
     /// <summary>Reads the JSON body.</summary>
-    /// <typeparam name="T">The type of the message.</typeparam>
-    /// <returns>The message. A new one if there is no body.</returns>
-    /// <exception cref="EngineApiException">The body is not valid, or it is too large.</exception>
+    /// <typeparam name="T">The message type.</typeparam>
+    /// <returns>The message, or a default instance if there is no body.</returns>
+    /// <exception cref="EngineApiException">The body is invalid or too large.</exception>
     public async Task<T> ReadAsync<T>()
         where T : class, new()
     {
@@ -121,11 +120,11 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
     }
 
     /// <summary>Sends a response with a JSON body.</summary>
-    /// <typeparam name="T">The type of the message. For lists, use <see cref="List{T}"/>.</typeparam>
+    /// <typeparam name="T">The message type. For lists, use <see cref="List{T}"/>.</typeparam>
     public Task WriteAsync<T>(T message, int status = StatusCodes.Status200OK) =>
         WriteAsync(EngineJson.Write(message), EngineJson.ContentType, status);
 
-    /// <summary>Sends a JSON value that has no message, for example a changed response of an engine.</summary>
+    /// <summary>Sends untyped JSON, such as a modified engine response.</summary>
     public Task WriteJsonAsync(JsonNode value) => WriteAsync(JsonFields.Write(value), EngineJson.ContentType);
 
     /// <summary>Sends a response with a body.</summary>
@@ -138,7 +137,7 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
         await response.Body.WriteAsync(body, Aborted);
     }
 
-    /// <summary>Marks the response as an earlier state, with the headers of HTTP caches.</summary>
+    /// <summary>Marks the response as stale using the <c>Age</c> and <c>Warning</c> headers.</summary>
     public void MarkEarlierState(TimeSpan age)
     {
         http.Response.Headers.Age = Math.Max(0, (long)age.TotalSeconds).ToString(CultureInfo.InvariantCulture);
@@ -154,9 +153,9 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
         return Task.CompletedTask;
     }
 
-    /// <summary>Reads the body. After that, the request still contains it, so that it can be forwarded.</summary>
-    /// <returns>The body. Empty if there is none.</returns>
-    /// <exception cref="EngineApiException">The body is not JSON, or it is too large.</exception>
+    /// <summary>Reads and buffers the body so that the request can still be forwarded.</summary>
+    /// <returns>The body, or an empty array if there is none.</returns>
+    /// <exception cref="EngineApiException">The content type is not JSON, or the body is too large.</exception>
     public async Task<byte[]> ReadBodyAsync()
     {
         HttpRequest request = http.Request;

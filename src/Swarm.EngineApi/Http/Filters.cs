@@ -6,8 +6,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.EngineApi.Http;
 
 /// <summary>
-/// The filters of a list request. Each key has several values. An object matches if it matches one value of each key, and all labels.
-/// Immutable.
+/// The filters for a list request. An object must match at least one value for each key, and every label filter. Immutable.
 /// </summary>
 internal sealed class Filters
 {
@@ -15,20 +14,20 @@ internal sealed class Filters
 
     private Filters(SortedDictionary<string, string[]> values) => _values = values;
 
-    /// <summary>Gets the filters that match each object.</summary>
+    /// <summary>Gets an empty filter set, which matches everything.</summary>
     public static Filters None { get; } = new(new SortedDictionary<string, string[]>());
 
     /// <summary>Gets the number of keys.</summary>
     public int Count => _values.Count;
 
-    /// <summary>Gets the values of a key. Empty if the request does not contain the key.</summary>
+    /// <summary>Gets the values for a key, or an empty list if the key is absent.</summary>
     public IReadOnlyList<string> this[string key] => _values.GetValueOrDefault(key) ?? [];
 
     /// <summary>
     /// Parses filters. The <c>docker</c> command sends <c>{"name":{"web":true}}</c>. Older clients send <c>{"name":["web"]}</c>.
     /// </summary>
-    /// <param name="text">The JSON text. Empty if there are no filters.</param>
-    /// <exception cref="EngineApiException">The text is not valid.</exception>
+    /// <param name="text">The JSON, or an empty string for no filters.</param>
+    /// <exception cref="EngineApiException">The filters are malformed.</exception>
     public static Filters Parse(string text)
     {
         if (text.Length == 0)
@@ -54,7 +53,7 @@ internal sealed class Filters
 
     /// <summary>Rejects unknown keys.</summary>
     /// <returns>This object.</returns>
-    /// <exception cref="EngineApiException">The request contains another key.</exception>
+    /// <exception cref="EngineApiException">The filters contain an unsupported key.</exception>
     public Filters Accept(params ReadOnlySpan<string> keys)
     {
         foreach (string key in _values.Keys)
@@ -68,11 +67,11 @@ internal sealed class Filters
         return this;
     }
 
-    /// <summary>Adds a value to a key.</summary>
+    /// <summary>Returns a copy with a value added to the given key.</summary>
     public Filters With(string key, string value) =>
         new(new SortedDictionary<string, string[]>(_values, StringComparer.Ordinal) { [key] = [.. this[key], value] });
 
-    /// <summary>Creates the query for a request to the engine.</summary>
+    /// <summary>Formats the filters as a query string for the engine.</summary>
     public string ToQuery()
     {
         var keys = _values.Select(static k =>
@@ -84,9 +83,9 @@ internal sealed class Filters
     /// <summary>Gets whether the request contains a key.</summary>
     public bool Has(string key) => _values.ContainsKey(key);
 
-    /// <summary>Gets the value of a key that is true or false.</summary>
-    /// <returns>The value. Null if the request does not contain the key.</returns>
-    /// <exception cref="EngineApiException">The value is not a boolean, or there are different values.</exception>
+    /// <summary>Gets the value of a Boolean filter.</summary>
+    /// <returns>The value, or null if the key is absent.</returns>
+    /// <exception cref="EngineApiException">The value is not a Boolean, or the values conflict.</exception>
     public bool? GetFlag(string key)
     {
         if (!Has(key))
@@ -100,7 +99,7 @@ internal sealed class Filters
     }
 
     /// <summary>
-    /// Gets the labels of a key, in the form of the control API: <c>k=v</c> requires a value, and <c>k</c> matches each value.
+    /// Converts label filters to the control API's format: <c>k=v</c> requires that value, and <c>k</c> matches any value.
     /// </summary>
     public IDictionary<string, string> GetLabels(string key)
     {
@@ -114,7 +113,7 @@ internal sealed class Filters
         return labels;
     }
 
-    /// <summary>Gets whether labels match all labels of a key.</summary>
+    /// <summary>Checks whether the labels satisfy every label filter under a key.</summary>
     public bool MatchesLabels(string key, IDictionary<string, string>? labels) =>
         this[key]
             .All(label =>
@@ -125,16 +124,14 @@ internal sealed class Filters
                     && (end < 0 || value == label[(end + 1)..]);
             });
 
-    /// <summary>Gets whether a text starts with one of the values of a key. True if there are no values.</summary>
+    /// <summary>Checks whether a string starts with any of a key's values. Returns true if the key has none.</summary>
     public bool MatchesPrefix(string key, string text) =>
         this[key].Count == 0 || this[key].Any(value => text.StartsWith(value, StringComparison.Ordinal));
 
-    /// <summary>
-    /// Gets whether a text matches one of the values of a key, which are regular expressions. True if there are no values.
-    /// </summary>
+    /// <summary>Checks whether a string matches any of a key's values as a regular expression. Returns true if the key has none.</summary>
     public bool MatchesPattern(string key, string text) => Matches(key, text) || this[key].Any(pattern => IsMatch(pattern, text));
 
-    /// <summary>Gets whether a text is equal to one of the values of a key. True if there are no values.</summary>
+    /// <summary>Checks whether a string equals any of a key's values. Returns true if the key has none.</summary>
     public bool Matches(string key, string text) => this[key].Count == 0 || this[key].Contains(text);
 
     private static bool IsMatch(string pattern, string text)
@@ -145,7 +142,7 @@ internal sealed class Filters
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
-            // As in Docker, an invalid pattern only matches an equal text.
+            // As in Docker, an invalid pattern can only match literally.
             return false;
         }
     }

@@ -3,12 +3,12 @@ using System.Globalization;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>Parses the values of queries as Docker does, with the same error texts.</summary>
+/// <summary>Parses query parameters with the same rules and error messages as Docker.</summary>
 internal static class GoText
 {
-    /// <summary>Parses a boolean: 1, t, T, true, True, TRUE, and the same for false.</summary>
-    /// <param name="error">The text that Go adds to an error. Empty if the text is valid.</param>
-    /// <returns>True if the text is valid.</returns>
+    /// <summary>Parses a Boolean: 1, t, T, true, True or TRUE, or their false counterparts.</summary>
+    /// <param name="error">The error message Go would produce, or an empty string on success.</param>
+    /// <returns>True if parsing succeeded.</returns>
     public static bool TryParseBool(string text, out bool value, out string error)
     {
         value = text is "1" or "t" or "T" or "true" or "True" or "TRUE";
@@ -17,9 +17,9 @@ internal static class GoText
         return isValid;
     }
 
-    /// <summary>Parses a number that is not negative.</summary>
-    /// <param name="error">The text that Go adds to an error. Empty if the text is valid.</param>
-    /// <returns>True if the text is valid.</returns>
+    /// <summary>Parses an unsigned integer.</summary>
+    /// <param name="error">The error message Go would produce, or an empty string on success.</param>
+    /// <returns>True if parsing succeeded.</returns>
     public static bool TryParseUnsigned(string text, out ulong value, out string error)
     {
         bool isValid = ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);

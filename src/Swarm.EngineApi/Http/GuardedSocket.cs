@@ -9,8 +9,7 @@ using Swarm.Unix.Internal;
 namespace Swarm.EngineApi.Http;
 
 /// <summary>
-/// Creates the unix sockets of the web server, so that only the owner of the socket and one group can connect. Each client can run any
-/// program as root.
+/// Creates Unix sockets restricted to their owner and an optional group, since any client can run arbitrary code as root.
 /// </summary>
 internal static class GuardedSocket
 {
@@ -18,10 +17,10 @@ internal static class GuardedSocket
     private const UnixFileMode OwnerAndGroup =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
-    /// <summary>Creates a socket that accepts connections. Replaces the socket of a program that has ended.</summary>
+    /// <summary>Creates a listening socket, replacing any stale socket left by an exited process.</summary>
     /// <param name="endPoint">The path. Its directory is created if it does not exist.</param>
-    /// <param name="group">The group that can connect. Empty: only the owner.</param>
-    /// <exception cref="SwarmException">The socket cannot be created. The message says why.</exception>
+    /// <param name="group">The group allowed to connect, or an empty string for owner-only access.</param>
+    /// <exception cref="SwarmException">The socket could not be created.</exception>
     public static Socket Bind(UnixDomainSocketEndPoint endPoint, string group)
     {
         string path = endPoint.ToString()!;
@@ -35,7 +34,7 @@ internal static class GuardedSocket
                 SetGroup(path, group);
             }
 
-            // The lock ends here. Another program would replace a socket that does not accept connections.
+            // Listen before releasing the lock, or another process could replace the socket as stale.
             socket.Listen();
             if (OperatingSystem.IsLinux())
             {

@@ -7,12 +7,12 @@ using Microsoft.Extensions.Hosting;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>Prepares requests that can take any time and have any size, for example images, logs and events.</summary>
+/// <summary>Helpers for requests of unbounded duration or size, such as image transfers, logs and events.</summary>
 internal static class LongRequest
 {
     /// <summary>
-    /// Removes the limits of the web server for the size and the speed of the request and its response. A client can stop reading for
-    /// hours, for example if the user reads its output page by page.
+    /// Disables the server's body size and minimum data rate limits. A client may stop reading for hours, for example when its output is
+    /// piped to a pager.
     /// </summary>
     public static void RemoveLimits(HttpContext http)
     {
@@ -32,14 +32,14 @@ internal static class LongRequest
         }
     }
 
-    /// <summary>Creates a token source that is cancelled when the client disconnects, or when the program stops.</summary>
+    /// <summary>Creates a token source that is canceled when the client disconnects or the application stops.</summary>
     public static CancellationTokenSource CreateStop(HttpContext http) =>
         CancellationTokenSource.CreateLinkedTokenSource(
             http.RequestAborted,
             http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
         );
 
-    /// <summary>Starts a response without an end. Sends its headers immediately, because clients wait for them.</summary>
+    /// <summary>Starts a streaming response, flushing the headers immediately because clients wait for them.</summary>
     public static async Task StartResponseAsync(HttpContext http, string contentType)
     {
         RemoveLimits(http);

@@ -8,11 +8,8 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.EngineApi.Http;
 
-/// <summary>
-/// Adds routes to the API. Clients can use each route with a version, as in <c>/v1.50/services</c>, and without. A pattern has the form
-/// <c>/services/{id}</c>.
-/// </summary>
-/// <typeparam name="T">Handles the requests. Its constructor names the services that it needs.</typeparam>
+/// <summary>Maps API routes such as <c>/services/{id}</c>, both with and without a version prefix such as <c>/v1.50</c>.</summary>
+/// <typeparam name="T">The handler type, created through dependency injection.</typeparam>
 internal sealed class RouteGroup<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
     IEndpointRouteBuilder endpoints
 )
@@ -23,7 +20,7 @@ internal sealed class RouteGroup<[DynamicallyAccessedMembers(DynamicallyAccessed
         IOptions<DockerEngineApiOptions>
     >();
 
-    // The first request creates the handler, because the node must not be created before the host starts.
+    // Create the handler on the first request, because the node must not be created before the host starts.
     private readonly Lazy<T> _handler = new(
         () => ActivatorUtilities.GetServiceOrCreateInstance<T>(endpoints.ServiceProvider),
         LazyThreadSafetyMode.PublicationOnly
@@ -39,7 +36,7 @@ internal sealed class RouteGroup<[DynamicallyAccessedMembers(DynamicallyAccessed
 
     public void Delete(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Delete, pattern, route);
 
-    /// <summary>Adds the route of all requests that have no other route.</summary>
+    /// <summary>Maps the catch-all route.</summary>
     public void Other(Func<T, EngineRequest, Task> route)
     {
         const string AnyPath = "/{**path}";

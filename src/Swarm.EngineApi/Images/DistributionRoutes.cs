@@ -10,12 +10,12 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Images;
 
-/// <summary>The route that finds the digest and the platforms of an image in its registry.</summary>
+/// <summary>The route that looks up an image's digest and platforms in its registry.</summary>
 internal sealed class DistributionRoutes(INodeEngine engine, ImageResolver images)
 {
     private const string End = "/json";
 
-    // The name of an image contains slashes.
+    // Use a catch-all parameter because image names can contain slashes.
     public static void Map(RouteGroup<DistributionRoutes> routes) =>
         routes.Get("/distribution/{**image}", static (r, request) => r.GetAsync(request));
 
@@ -29,13 +29,13 @@ internal sealed class DistributionRoutes(INodeEngine engine, ImageResolver image
 
         try
         {
-            // The engine also knows the mirrors and the certificates of the registries.
+            // Prefer the engine, which knows about registry mirrors and certificates.
             await engine.ForwardAsync(request);
             return;
         }
         catch (EngineApiException e) when (e.Status == StatusCodes.Status503ServiceUnavailable && !request.Http.Response.HasStarted)
         {
-            // Without an engine, this program asks the registry.
+            // The engine is unavailable, so query the registry directly.
         }
 
         await request.WriteAsync(await ReadAsync(request, path[..^End.Length]));
@@ -85,7 +85,7 @@ internal sealed record DockerDistribution
     public List<DockerImagePlatform>? Platforms { get; set; }
 }
 
-/// <summary>The manifest of an image. Its digest identifies the exact content.</summary>
+/// <summary>Describes an image manifest, identified by its content digest.</summary>
 internal sealed record DockerDescriptor
 {
     [JsonPropertyName("mediaType")]

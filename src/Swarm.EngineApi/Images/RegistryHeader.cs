@@ -4,16 +4,16 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Images;
 
-/// <summary>Reads the header with the credentials for a registry.</summary>
+/// <summary>Reads the registry credentials header.</summary>
 internal static class RegistryHeader
 {
     private const string Name = "X-Registry-Auth";
 
-    /// <summary>Gets the encoded credentials, as services store them. Empty if there are none.</summary>
+    /// <summary>Gets the credentials in the encoded form that services store, or an empty string if there are none.</summary>
     public static string Read(EngineRequest request) => request.Http.Request.Headers[Name].ToString();
 
     /// <summary>Decodes credentials.</summary>
-    /// <returns>The credentials. Null if there are none, or if they are not valid. Docker ignores this error, too.</returns>
+    /// <returns>The credentials, or null if they are missing or invalid. Docker also ignores invalid credentials.</returns>
     public static RegistryCredentials? Decode(string? encoded)
     {
         try

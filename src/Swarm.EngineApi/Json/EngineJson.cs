@@ -10,23 +10,23 @@ using Swarm.EngineApi.Http;
 namespace Swarm.EngineApi.Json;
 
 /// <summary>
-/// Reads and writes the JSON texts of the Engine API. The output has the same bytes as Docker's output: order of the properties, escapes,
-/// and a line end.
+/// Reads and writes Engine API JSON. The output matches Docker's byte for byte, including property order, escaping and the trailing
+/// newline.
 /// </summary>
-/// <remarks>Add each new request or response to <see cref="DockerJson"/>.</remarks>
+/// <remarks>Register new request and response types in <see cref="DockerJson"/>.</remarks>
 internal static class EngineJson
 {
-    /// <summary>The content type of requests and responses. Clients compare it, so it has no character set.</summary>
+    /// <summary>The request and response content type. It omits the charset because clients compare it exactly.</summary>
     public const string ContentType = "application/json";
 
     private static readonly JsonWriterOptions PlainText = new() { Encoder = GoJsonEncoder.Plain, SkipValidation = true };
     private static readonly JsonWriterOptions HtmlText = new() { Encoder = GoJsonEncoder.Html, SkipValidation = true };
 
-    /// <summary>Gets the options for all messages.</summary>
+    /// <summary>Gets the shared serializer options.</summary>
     public static JsonSerializerOptions Options { get; } = CreateOptions(DockerJson.Default);
 
-    /// <summary>Creates options for messages.</summary>
-    /// <param name="types">The contexts of the messages.</param>
+    /// <summary>Creates Docker-compatible serializer options.</summary>
+    /// <param name="types">The resolver for the message types.</param>
     public static JsonSerializerOptions CreateOptions(IJsonTypeInfoResolver types)
     {
         var options = new JsonSerializerOptions
@@ -50,9 +50,9 @@ internal static class EngineJson
         return options;
     }
 
-    /// <summary>Writes a message and a line end.</summary>
-    /// <typeparam name="T">The type of the message. A context must contain it.</typeparam>
-    /// <param name="escapesHtml">True to also escape the special characters of HTML, as Docker does in the events stream only.</param>
+    /// <summary>Serializes a message, followed by a newline.</summary>
+    /// <typeparam name="T">The message type, which must be registered in the serializer context.</typeparam>
+    /// <param name="escapesHtml">True to also escape HTML special characters, which Docker does only in the event stream.</param>
     public static ReadOnlyMemory<byte> Write<T>(T message, bool escapesHtml = false)
     {
         var output = new ArrayBufferWriter<byte>();
@@ -65,14 +65,14 @@ internal static class EngineJson
         return output.WrittenMemory;
     }
 
-    /// <summary>Converts a message, to add it to a list with objects of the node's engine.</summary>
-    /// <typeparam name="T">The type of the message. A context must contain it.</typeparam>
+    /// <summary>Converts a message to a JSON element so that it can be merged with engine results.</summary>
+    /// <typeparam name="T">The message type, which must be registered in the serializer context.</typeparam>
     public static JsonElement ToElement<T>(T message) => JsonSerializer.SerializeToElement(message, TypeOf<T>());
 
-    /// <summary>Reads a message. Unknown properties are ignored, and names match in any case, as in Go.</summary>
-    /// <typeparam name="T">The type of the message. A context must contain it.</typeparam>
-    /// <returns>The message. A new one if the text is <c>null</c>.</returns>
-    /// <exception cref="EngineApiException">The text is not valid.</exception>
+    /// <summary>Deserializes a message. As in Go, unknown properties are ignored and names are case-insensitive.</summary>
+    /// <typeparam name="T">The message type, which must be registered in the serializer context.</typeparam>
+    /// <returns>The message, or a default instance if the JSON is <c>null</c>.</returns>
+    /// <exception cref="EngineApiException">The JSON is invalid.</exception>
     public static T Read<T>(ReadOnlySpan<byte> text)
         where T : class, new()
     {
@@ -88,7 +88,7 @@ internal static class EngineJson
 
     private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
 
-    // Clients can send null in place of an object in a list. So the lists of received messages never contain null.
+    // Clients may send null list elements. Drop them so that handlers never see one.
     private static void RemoveNullItems(JsonTypeInfo type)
     {
         if (type is { Kind: JsonTypeInfoKind.Enumerable, ElementType: { IsClass: true, IsGenericType: false } })
@@ -107,14 +107,14 @@ internal static class EngineJson
     }
 }
 
-/// <summary>Writes labels and options in the order of their names, as Go does. Reads null values as empty texts.</summary>
+/// <summary>Writes labels and options sorted by key, as Go does, and reads null values as empty strings.</summary>
 internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
 {
     public override Dictionary<string, string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
         if (reader.TokenType != JsonTokenType.StartObject)
         {
-            // The library adds the message.
+            // The serializer fills in the message.
             throw new JsonException();
         }
 
@@ -141,7 +141,7 @@ internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
     }
 }
 
-/// <summary>Reads null as an empty text, as Go does. So the texts of received messages are never null.</summary>
+/// <summary>Reads null as an empty string, as Go does, so that deserialized strings are never null.</summary>
 internal sealed class GoTextConverter : JsonConverter<string>
 {
     public override bool HandleNull => true;
@@ -157,7 +157,7 @@ internal sealed class GoTextConverter : JsonConverter<string>
         writer.WritePropertyName(value);
 }
 
-/// <summary>Writes numbers with a fraction in the form of Go: 0.00001, not 1E-05. Reads null as 0.</summary>
+/// <summary>Writes floats in Go's format (0.00001 rather than 1E-05) and reads null as 0.</summary>
 internal sealed class GoFloatConverter : JsonConverter<float>
 {
     public override bool HandleNull => true;
@@ -165,7 +165,7 @@ internal sealed class GoFloatConverter : JsonConverter<float>
     /// <summary>Formats a number.</summary>
     public static string Format(float value)
     {
-        // Both languages use the fewest digits that identify the number. Go uses exponents only outside of this range.
+        // Go and .NET both use the shortest round-trip representation, but Go uses an exponent only outside this range.
         string text = value.ToString(CultureInfo.InvariantCulture);
         return value == 0 || MathF.Abs(value) is >= 1e-6f and < 1e21f
             ? decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture).ToString(CultureInfo.InvariantCulture)
@@ -181,7 +181,7 @@ internal sealed class GoFloatConverter : JsonConverter<float>
 /// <summary>
 /// Reads null as the default value, as Go does. Many clients send null for values that they do not set.
 /// </summary>
-/// <param name="values">Reads and writes all other values.</param>
+/// <param name="values">The converter for non-null values.</param>
 internal sealed class NullAsDefaultConverter<T>(JsonConverter<T> values) : JsonConverter<T>
     where T : struct
 {

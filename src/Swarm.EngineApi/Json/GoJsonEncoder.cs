@@ -6,11 +6,11 @@ using System.Text.Encodings.Web;
 namespace Swarm.EngineApi.Json;
 
 /// <summary>
-/// Escapes JSON texts exactly as Docker does. Users see the escapes, because <c>docker node inspect</c> prints responses without a change.
+/// Escapes JSON strings exactly as Docker does. Users see the escaping because <c>docker node inspect</c> prints responses verbatim.
 /// </summary>
 /// <remarks>
-/// The encoders of .NET also escape spaces of other languages, emoji and more. Go escapes quotes, backslashes, control characters, and the
-/// two separators that JavaScript cannot read (encoding/json, function appendString).
+/// The built-in .NET encoders also escape non-ASCII spaces, emoji and more. Go escapes only quotes, backslashes, control characters, U+2028
+/// and U+2029 (see appendString in encoding/json).
 /// </remarks>
 internal sealed class GoJsonEncoder : JavaScriptEncoder
 {
@@ -22,10 +22,10 @@ internal sealed class GoJsonEncoder : JavaScriptEncoder
         _escaped = SearchValues.Create(escaped);
     }
 
-    /// <summary>Gets the encoder of ordinary responses.</summary>
+    /// <summary>Gets the encoder for regular responses.</summary>
     public static GoJsonEncoder Plain { get; } = new("");
 
-    /// <summary>Gets the encoder of the events stream. It also escapes the special characters of HTML.</summary>
+    /// <summary>Gets the event stream encoder, which also escapes HTML special characters.</summary>
     public static GoJsonEncoder Html { get; } = new("<>&");
 
     public override int MaxOutputCharactersPerInputCharacter => 6;
@@ -59,7 +59,7 @@ internal sealed class GoJsonEncoder : JavaScriptEncoder
             : output.TryWrite(CultureInfo.InvariantCulture, $"\\{letter}", out numberOfCharactersWritten);
     }
 
-    // Half of a surrogate pair is not valid, and becomes the replacement character.
+    // Lone surrogates are invalid and are encoded as the replacement character.
     private static int FindInvalid(ReadOnlySpan<char> characters)
     {
         int start = 0;

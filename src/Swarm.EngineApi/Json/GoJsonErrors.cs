@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.EngineApi.Json;
 
-/// <summary>Describes why a JSON body cannot be read, with Docker's texts.</summary>
+/// <summary>Produces Docker-compatible error messages for invalid JSON bodies.</summary>
 internal static class GoJsonErrors
 {
     private const string Start = "invalid JSON: ";
@@ -81,7 +81,7 @@ internal static class GoJsonErrors
             : null;
     }
 
-    // A number is shown only if the field is a number, too: then it is out of range, or has a fraction.
+    // Include the number only for numeric fields, where it must be out of range or fractional.
     private static string? DescribeKind(JsonElement value, Type type) =>
         value.ValueKind switch
         {

@@ -4,13 +4,13 @@ using Google.Protobuf.WellKnownTypes;
 
 namespace Swarm.EngineApi.Json;
 
-/// <summary>Converts times and durations into the forms of the Engine API.</summary>
+/// <summary>Converts timestamps and durations to and from Engine API formats.</summary>
 internal static class GoTime
 {
     private const long NanosecondsPerSecond = 1_000_000_000;
 
-    /// <summary>Formats a time as in <c>2026-01-31T12:30:00.5Z</c>, with all digits that are not zeros at the end.</summary>
-    /// <param name="time">The time. Null becomes Go's zero value, the start of the year 1.</param>
+    /// <summary>Formats a timestamp with trailing zeros trimmed, as in <c>2026-01-31T12:30:00.5Z</c>.</summary>
+    /// <param name="time">The timestamp, or null for Go's zero time (January 1 of year 1).</param>
     public static string Format(Timestamp? time)
     {
         if (time is null)
@@ -23,7 +23,7 @@ internal static class GoTime
         return $"{seconds}{fraction}Z";
     }
 
-    /// <summary>Formats the time of a stored object. Docker shows a missing time as the start of the year 1970.</summary>
+    /// <summary>Formats a stored object's timestamp. As in Docker, a missing value is shown as the Unix epoch.</summary>
     /// <param name="time">The time, or null.</param>
     public static string FormatStored(Timestamp? time) => Format(time ?? new Timestamp());
 

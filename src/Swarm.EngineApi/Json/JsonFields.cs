@@ -6,18 +6,15 @@ using System.Text.Json.Nodes;
 
 namespace Swarm.EngineApi.Json;
 
-/// <summary>
-/// Reads and changes the JSON texts of engines. Engines have different versions, so their texts contain fields that this package does not
-/// know. All fields stay as they are, except those that must change.
-/// </summary>
+/// <summary>Reads and edits engine JSON without a schema, preserving unknown fields from other engine versions.</summary>
 internal static class JsonFields
 {
     private static readonly JsonWriterOptions Writing = new() { Encoder = GoJsonEncoder.Plain, SkipValidation = true };
 
     private static readonly JsonDocumentOptions Reading = new() { AllowDuplicateProperties = false };
 
-    /// <summary>Parses a text.</summary>
-    /// <returns>The value. Null if the text is empty or not JSON.</returns>
+    /// <summary>Parses UTF-8 JSON.</summary>
+    /// <returns>The value, or null if the input is empty or invalid.</returns>
     public static JsonNode? Parse(ReadOnlySpan<byte> text)
     {
         try
@@ -30,7 +27,7 @@ internal static class JsonFields
         }
     }
 
-    /// <summary>Writes a value and a line end, with the same escapes as Docker.</summary>
+    /// <summary>Serializes a value with Docker's escaping, followed by a newline.</summary>
     public static ReadOnlyMemory<byte> Write(JsonNode value)
     {
         var output = new ArrayBufferWriter<byte>();
@@ -43,16 +40,16 @@ internal static class JsonFields
         return output.WrittenMemory;
     }
 
-    /// <summary>Writes a value as a text without a line end.</summary>
+    /// <summary>Serializes a value to a string without a trailing newline.</summary>
     public static string WriteText(JsonNode value) => Encoding.UTF8.GetString(Write(value).Span[..^1]);
 
-    /// <summary>Gets a field. Null if the value is not an object, or does not have the field.</summary>
+    /// <summary>Gets a field, or null if it is missing or the value is not an object.</summary>
     public static JsonNode? Get(this JsonNode? value, string name) => (value as JsonObject)?[name];
 
-    /// <summary>Gets a text. Empty if there is none.</summary>
+    /// <summary>Gets a string field, or an empty string if it is missing.</summary>
     public static string GetText(this JsonNode? value, string name) => value.Get(name).AsText();
 
-    /// <summary>Gets a whole number. 0 if there is none.</summary>
+    /// <summary>Gets an integer field, or 0 if it is missing.</summary>
     public static long GetNumber(this JsonNode? value, string name)
     {
         if (value.Get(name) is not JsonValue field)
@@ -68,17 +65,17 @@ internal static class JsonFields
         return field.TryGetValue(out int small) ? small : 0;
     }
 
-    /// <summary>Gets the items of a list. None if there is no list.</summary>
+    /// <summary>Gets the elements of an array field, or an empty sequence if it is missing.</summary>
     public static IEnumerable<JsonNode?> GetItems(this JsonNode? value, string name) => value.Get(name).AsItems();
 
-    /// <summary>Gets the names and values of a field that is an object. None if there is no object.</summary>
+    /// <summary>Gets the properties of an object field, or an empty sequence if it is missing.</summary>
     public static IEnumerable<KeyValuePair<string, JsonNode?>> GetFields(this JsonNode? value, string name) =>
         value.Get(name) as JsonObject ?? (IEnumerable<KeyValuePair<string, JsonNode?>>)[];
 
-    /// <summary>Gets the value as a text. Empty if it is not a text.</summary>
+    /// <summary>Gets the value as a string, or an empty string if it is another type.</summary>
     public static string AsText(this JsonNode? value) => value is JsonValue field && field.TryGetValue(out string? text) ? text : "";
 
-    /// <summary>Gets the value as a list. Empty if it is not a list.</summary>
+    /// <summary>Gets the value as an array, or an empty sequence if it is another type.</summary>
     public static IEnumerable<JsonNode?> AsItems(this JsonNode? value) => value as JsonArray ?? (IEnumerable<JsonNode?>)[];
 
     /// <summary>Gets the labels of an object.</summary>
@@ -93,14 +90,14 @@ internal static class JsonFields
         return labels;
     }
 
-    /// <summary>Creates an object with the names and values of labels.</summary>
+    /// <summary>Creates a JSON object from labels.</summary>
     public static JsonObject CreateLabels(IEnumerable<KeyValuePair<string, string>> labels) =>
         new(labels.Select(static label => KeyValuePair.Create(label.Key, (JsonNode?)label.Value)));
 
-    /// <summary>Creates a list. The items can belong to other lists.</summary>
+    /// <summary>Creates a JSON array, cloning the items because they may already have a parent.</summary>
     public static JsonArray ToJson(this IEnumerable<JsonNode?> items) => new([.. items.Select(static item => item?.DeepClone())]);
 
-    /// <summary>Adds items to a list that can be null. A missing field stays missing.</summary>
+    /// <summary>Appends items to an array field, treating null as empty. Does nothing if the field is absent.</summary>
     public static void AppendItems(this JsonObject value, string name, IEnumerable<JsonNode?> items)
     {
         if (value.ContainsKey(name))

@@ -6,14 +6,13 @@ using System.Text.Json.Serialization.Metadata;
 namespace Swarm.EngineApi.Json;
 
 /// <summary>
-/// Leaves a property out of the JSON text if it is empty, as Go does with the option <c>omitempty</c>: null, false, 0, an empty text, or a
-/// collection without items. A nullable number is empty only if it is null. Objects are empty only if they are null. On a class, it
-/// applies to all properties.
+/// Omits a property from the JSON if it is null, false, 0, or an empty string or collection, like Go's <c>omitempty</c>. Nullable numbers
+/// and objects are omitted only when null. On a class, it applies to all properties.
 /// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Property)]
 internal sealed class OmitEmptyAttribute : Attribute
 {
-    /// <summary>Applies the attributes of a type. Use it as a modifier of a type resolver.</summary>
+    /// <summary>A type info resolver modifier that applies this attribute.</summary>
     public static void Apply(JsonTypeInfo type)
     {
         foreach (JsonPropertyInfo property in type.Properties)

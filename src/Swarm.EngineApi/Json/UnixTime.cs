@@ -6,18 +6,18 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Json;
 
-/// <summary>Converts the times of queries: seconds since 1970, and a fraction after a dot. This code counts in nanoseconds.</summary>
+/// <summary>Converts between query timestamps (fractional Unix seconds) and the Unix nanoseconds used internally.</summary>
 internal static class UnixTime
 {
     private const int FractionDigits = 9;
     private const long NanosecondsPerSecond = 1_000_000_000;
     private const long NanosecondsPerTick = 100;
 
-    /// <summary>Parses a time.</summary>
-    /// <param name="text">The text of the query.</param>
-    /// <param name="what">The first words of the error text.</param>
-    /// <returns>The time. Null if the text is empty.</returns>
-    /// <exception cref="EngineApiException">The text is not a time.</exception>
+    /// <summary>Parses a timestamp.</summary>
+    /// <param name="text">The query parameter value.</param>
+    /// <param name="what">The prefix for the error message.</param>
+    /// <returns>The time in Unix nanoseconds, or null if the string is empty.</returns>
+    /// <exception cref="EngineApiException">The string is not a valid timestamp.</exception>
     public static long? Parse(string text, string what = "")
     {
         if (text.Length == 0)
@@ -49,8 +49,8 @@ internal static class UnixTime
         }
     }
 
-    /// <summary>Parses the filter <c>until</c>: an age such as 24h, a date, or seconds since 1970.</summary>
-    /// <exception cref="EngineApiException">The text has another form.</exception>
+    /// <summary>Parses the <c>until</c> filter: a duration such as 24h, a date or a Unix timestamp.</summary>
+    /// <exception cref="EngineApiException">The string is not in a supported format.</exception>
     public static DateTimeOffset ParseUntil(string text, TimeProvider time)
     {
         if (GoDuration.TryParse(text, out TimeSpan age))
@@ -69,16 +69,16 @@ internal static class UnixTime
         return ToTimestamp(Parse(text) ?? 0).ToDateTimeOffset();
     }
 
-    /// <summary>Formats a time for a query to the Docker Engine.</summary>
+    /// <summary>Formats a timestamp for a Docker Engine query string.</summary>
     public static string Format(long time) =>
         string.Create(CultureInfo.InvariantCulture, $"{time / NanosecondsPerSecond}.{time % NanosecondsPerSecond:D9}");
 
     public static long GetNow(TimeProvider time) => (time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * NanosecondsPerTick;
 
-    /// <summary>Converts the time of a stored object. A missing time becomes 0.</summary>
+    /// <summary>Converts a stored timestamp to Unix nanoseconds, or 0 if it is null.</summary>
     public static long FromTimestamp(Timestamp? time) => time is null ? 0 : (time.Seconds * NanosecondsPerSecond) + time.Nanos;
 
-    /// <summary>Converts a time into the form of the control API.</summary>
+    /// <summary>Converts Unix nanoseconds to a control API timestamp.</summary>
     public static Timestamp ToTimestamp(long time)
     {
         Duration sinceEpoch = GoTime.FromNanoseconds(time);

@@ -17,13 +17,13 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Logs;
 
-/// <summary>The routes for the output of services and tasks.</summary>
+/// <summary>Routes for service and task logs.</summary>
 internal sealed class LogRoutes(ClusterAccess cluster)
 {
     private const string RawStream = "application/vnd.docker.raw-stream";
     private const string MultiplexedStream = "application/vnd.docker.multiplexed-stream";
 
-    // Older clients expect the same type for streams with and without frames.
+    // Older clients expect the same content type for raw and multiplexed streams.
     private static readonly Version FirstWithMultiplexedType = new(1, 42);
 
     public static void Map(RouteGroup<LogRoutes> routes)
@@ -59,8 +59,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         return copy;
     }
 
-    // If the client stops reading, this method stops, too. The manager then keeps a limited number of lines, and reports how many it
-    // dropped.
+    // A slow client applies backpressure: the manager buffers a limited number of lines and reports how many it dropped.
     private async Task SendAsync(EngineRequest request, LogQuery query, LogSelector selector, bool isTerminal)
     {
         HttpContext http = request.Http;
@@ -94,7 +93,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         }
         catch (Exception) when (stop.IsCancellationRequested)
         {
-            // The client has disconnected, or the program stops.
+            // The client disconnected or the application is shutting down.
         }
         catch (Exception e) when (EngineErrors.Find(e) is { } error)
         {
@@ -104,13 +103,13 @@ internal sealed class LogRoutes(ClusterAccess cluster)
     }
 }
 
-/// <summary>The options of a request for logs.</summary>
-/// <param name="Options">The lines that the client requests.</param>
-/// <param name="HasTimestamps">True if each line starts with its time.</param>
-/// <param name="HasDetails">True if each line contains its task, its node and other details.</param>
+/// <summary>The options for a log request.</summary>
+/// <param name="Options">Selects the lines to return.</param>
+/// <param name="HasTimestamps">Whether to prefix each line with its timestamp.</param>
+/// <param name="HasDetails">Whether to include each line's task, node and other attributes.</param>
 internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestamps, bool HasDetails)
 {
-    /// <summary>Reads the options.</summary>
+    /// <summary>Parses the options from the query string.</summary>
     /// <exception cref="EngineApiException">An option is not valid. Docker returns status 500 for these errors.</exception>
     public static LogQuery Read(EngineRequest request)
     {
@@ -157,20 +156,20 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
 }
 
 /// <summary>
-/// Finds a task for each log line. The manager also sends lines of its own, for example if a node is not connected. These lines have no
-/// task, but the <c>docker</c> command ends with an error if it does not find the task of a line. Not thread-safe.
+/// Attributes each log line to a task. Manager-generated lines, such as a notice that a node is disconnected, have none, but the
+/// <c>docker</c> CLI fails if it can't resolve a line's task. Not thread-safe.
 /// </summary>
 /// <param name="getState">
-/// Gets the current state of the cluster. An earlier state can contain removed tasks. It would also stay in memory until the logs end.
+/// Gets the current cluster state. A captured snapshot could contain removed tasks and would stay in memory for the life of the stream.
 /// </param>
-/// <param name="selector">The services and tasks whose logs the client reads.</param>
+/// <param name="selector">The services and tasks whose logs are being read.</param>
 internal sealed class LogContexts(Func<IStoreReader> getState, LogSelector selector)
 {
     private LogContext? _last;
 
-    /// <summary>Gets the task of a line. For a line without a task, gets a task of the same node, or any other task.</summary>
+    /// <summary>Fills in a line's task if it has none, preferring a task on the same node.</summary>
     /// <param name="context">The origin of the line.</param>
-    /// <returns>A context with a task. Without a task if there is none.</returns>
+    /// <returns>The completed context, or an empty one if no task exists.</returns>
     public LogContext Complete(LogContext? context)
     {
         if (context is { TaskId.Length: > 0 })
@@ -204,13 +203,13 @@ internal sealed class LogContexts(Func<IStoreReader> getState, LogSelector selec
 }
 
 /// <summary>
-/// Writes log lines in Docker's form. With frames, each line has a header of 8 bytes: the stream, three zeros, and the length. The output
-/// of terminals has no frames. Not thread-safe.
+/// Writes log lines in Docker's format. Framed lines have an 8-byte header: the stream ID, three zero bytes and the length. TTY output is
+/// not framed. Not thread-safe.
 /// </summary>
 /// <param name="output">Receives the bytes.</param>
 /// <param name="hasFrames">True to write frames.</param>
-/// <param name="hasTimestamps">True to start each line with its time.</param>
-/// <param name="hasDetails">True to write the details of each line before its text.</param>
+/// <param name="hasTimestamps">True to prefix each line with its timestamp.</param>
+/// <param name="hasDetails">True to prefix each line with its attributes.</param>
 internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool hasTimestamps, bool hasDetails)
 {
     private const string ContextPrefix = "com.docker.swarm.";
@@ -218,8 +217,8 @@ internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool
     private const byte SystemErrors = 3;
 
     /// <summary>Writes a line.</summary>
-    /// <param name="line">The line, with its line end.</param>
-    /// <param name="context">The task, service and node of the line.</param>
+    /// <param name="line">The line, including its terminator.</param>
+    /// <param name="context">The task, service and node that produced the line.</param>
     public void Write(LogMessage line, LogContext context)
     {
         var prefix = new StringBuilder();
@@ -236,10 +235,10 @@ internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool
         Write(line.Stream == LogStream.Stderr ? (byte)2 : (byte)1, prefix.ToString(), line.Data.Span);
     }
 
-    /// <summary>Writes an error that ends the logs. The client shows it, and ends with an error.</summary>
+    /// <summary>Writes a fatal error, which the client displays before exiting.</summary>
     public void WriteError(string message) => Write(SystemErrors, $"Error grabbing logs: {message}\n", []);
 
-    // The client finds the task of a line in its details. So labels of the user cannot replace these values.
+    // The client identifies a line's task from these IDs, so user labels must not override them.
     private static IEnumerable<string> GetDetails(LogMessage line, LogContext context)
     {
         var details = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -256,7 +255,7 @@ internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool
 
     private static string Escape(string text) => Uri.EscapeDataString(text).Replace("%20", "+", StringComparison.Ordinal);
 
-    // All times have the same length, with all nine digits of the fraction.
+    // Timestamps are fixed-width, with all nine fractional digits.
     private static string FormatTime(Timestamp? time)
     {
         DateTimeOffset seconds = time is null ? DateTimeOffset.MinValue : DateTimeOffset.FromUnixTimeSeconds(time.Seconds);

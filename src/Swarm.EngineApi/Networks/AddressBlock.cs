@@ -6,23 +6,23 @@ using System.Net.Sockets;
 
 namespace Swarm.EngineApi.Networks;
 
-/// <summary>An IP address and the length of its prefix, as a client sent them. The address can have bits after the prefix.</summary>
+/// <summary>An IP address and prefix length as sent by a client. Host bits may be set.</summary>
 /// <param name="Length">The number of bits in the prefix.</param>
 internal readonly record struct AddressBlock(IPAddress Address, int Length)
 {
     private const int BitsPerByte = 8;
 
-    /// <summary>Gets the same block without bits after the prefix.</summary>
+    /// <summary>Gets the block with its host bits cleared.</summary>
     public AddressBlock Masked => this with { Address = Mask(Address, Length) };
 
     /// <summary>Gets the name of the address family: IPv4 or IPv6.</summary>
     public string Family => GetFamily(Address);
 
-    /// <summary>Gets the name of the family of an address: IPv4 or IPv6.</summary>
+    /// <summary>Gets an address's family name: IPv4 or IPv6.</summary>
     public static string GetFamily(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? "IPv6" : "IPv4";
 
-    /// <summary>Reads a block such as 10.0.0.0/24.</summary>
-    /// <returns>True if the text is valid.</returns>
+    /// <summary>Parses a CIDR block such as 10.0.0.0/24.</summary>
+    /// <returns>True if parsing succeeded.</returns>
     public static bool TryParse(string text, out AddressBlock block)
     {
         int slash = text.IndexOf('/', StringComparison.Ordinal);
@@ -41,8 +41,8 @@ internal readonly record struct AddressBlock(IPAddress Address, int Length)
         return false;
     }
 
-    /// <summary>Reads an address. It must be complete: .NET also accepts short forms such as "1" for 0.0.0.1.</summary>
-    /// <returns>True if the text is valid.</returns>
+    /// <summary>Parses an IP address, rejecting the shorthand forms that .NET accepts, such as "1" for 0.0.0.1.</summary>
+    /// <returns>True if parsing succeeded.</returns>
     public static bool TryParseAddress(string text, [NotNullWhen(true)] out IPAddress? address)
     {
         address = null;
@@ -52,7 +52,7 @@ internal readonly record struct AddressBlock(IPAddress Address, int Length)
     /// <summary>Gets whether an address of the same family is in this block.</summary>
     public bool Contains(IPAddress address) => Mask(address, Length).Equals(Masked.Address);
 
-    /// <summary>Gets whether this block and another block of the same family have common addresses.</summary>
+    /// <summary>Checks whether this block overlaps another of the same family.</summary>
     public bool Overlaps(AddressBlock other)
     {
         int length = Math.Min(Length, other.Length);

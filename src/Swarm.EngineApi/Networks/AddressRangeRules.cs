@@ -7,15 +7,14 @@ using Swarm.Manager;
 namespace Swarm.EngineApi.Networks;
 
 /// <summary>
-/// Checks the address ranges of a new network with the rules and texts of Docker's engine. The managers have their own, less strict rules.
-/// Pure.
+/// Validates a new network's address ranges using Docker Engine's rules and messages. The managers' validation is less strict.
 /// </summary>
 internal static class AddressRangeRules
 {
-    /// <summary>Checks the ranges.</summary>
-    /// <param name="ipam">The ranges. Null if the managers select them.</param>
-    /// <param name="hasIpv6">True if the network has IPv6 addresses. Otherwise, Docker ignores such ranges.</param>
-    /// <exception cref="EngineApiException">A range is not valid. The text contains all problems.</exception>
+    /// <summary>Validates the ranges.</summary>
+    /// <param name="ipam">The ranges, or null to let the managers allocate them.</param>
+    /// <param name="hasIpv6">Whether IPv6 is enabled. If not, IPv6 ranges are ignored, as in Docker.</param>
+    /// <exception cref="EngineApiException">A range is invalid. The message lists every problem.</exception>
     public static void Check(DockerAddressManagement? ipam, bool hasIpv6)
     {
         string[] problems = [.. (ipam?.Config ?? []).SelectMany(range => FindProblems(range, hasIpv6))];

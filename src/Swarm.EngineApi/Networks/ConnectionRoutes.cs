@@ -14,12 +14,12 @@ using Swarm.Hosting;
 namespace Swarm.EngineApi.Networks;
 
 /// <summary>
-/// The routes with which users connect their containers to networks of the cluster. The engine knows each of them under the id of its own
-/// network. So these routes replace the references of users, and forward the request.
+/// Routes that connect standalone containers to cluster networks. The engine knows a cluster network only by its local backing network, so
+/// references are rewritten before the request is forwarded.
 /// </summary>
 internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine, TimeProvider time)
 {
-    // The node creates a new network in its engine in the background.
+    // The node creates backing networks asynchronously, so wait briefly for a new one to appear.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
 
@@ -70,8 +70,8 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
             && value.TryGetValue(out string? container)
         )
         {
-            // If a container that does not run is already in the network, an engine ignores the new aliases and addresses. For networks of the
-            // cluster, Docker replaces the old ones.
+            // Disconnect a stopped container first if it is already attached. The engine would ignore the new aliases and addresses,
+            // whereas Docker replaces them on cluster networks.
             using JsonDocument? found = await engine.GetAsync($"/containers/{Uri.EscapeDataString(container)}/json", request.Aborted);
             if (
                 found is not null
@@ -107,7 +107,7 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
         return engine.ForwardAsync(request);
     }
 
-    // Finds the name of the engine's network through which containers join a network of the cluster. Returns null for all other networks.
+    // Finds the name of the engine network that backs a cluster network, or returns null for any other network.
     private async Task<string?> FindAsync(EngineRequest request, string reference, bool isNew)
     {
         if (
@@ -144,7 +144,7 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
                 );
             }
 
-            // A worker knows only the networks of its engine.
+            // A worker has no cluster state and can only search its engine's networks.
             string? name = networks
                 .Where(n =>
                     EngineNetworkReader.GetClusterNetworkId(n) is { } id
@@ -158,7 +158,7 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
                 return name;
             }
 
-            // A worker cannot know whether a network is new or does not exist.
+            // A worker can't distinguish a newly created network from a nonexistent one.
             bool canAppear = network is { Spec.Attachable: true }
                 ? !network.IsNodeLocal()
                 : isNew
@@ -173,7 +173,7 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
         }
     }
 
-    // While containers use a removed network of the cluster, the engine has its successor under a second name, which ends with the driver.
+    // While containers still use a removed cluster network, its replacement exists in the engine as NAME-DRIVER.
     private static string? FindLatest(IReadOnlyList<JsonElement> networks, string name, bool isNew)
     {
         JsonElement[] own = [.. networks.Where(static n => EngineNetworkReader.GetClusterNetworkId(n) is not null)];

@@ -9,13 +9,12 @@ using Swarm.EngineApi.Forwarding;
 namespace Swarm.EngineApi.Networks;
 
 /// <summary>
-/// Reads the networks of the node's Docker Engine. Containers join a network of the cluster through a network of the engine, which users do
-/// not need to see.
+/// Reads networks from the node's Docker Engine, including the hidden backing networks through which containers join cluster networks.
 /// </summary>
 internal static class EngineNetworkReader
 {
-    /// <summary>Gets the networks of the engine.</summary>
-    /// <returns>The networks. Empty if the engine does not respond.</returns>
+    /// <summary>Lists the engine's networks.</summary>
+    /// <returns>The networks, or an empty list if the engine does not respond.</returns>
     public static async Task<IReadOnlyList<JsonElement>> ListNetworksAsync(
         this INodeEngine engine,
         string query,
@@ -28,11 +27,11 @@ internal static class EngineNetworkReader
             : [];
     }
 
-    /// <summary>Gets the containers of this node in a network of the cluster.</summary>
+    /// <summary>Gets this node's containers on a cluster network.</summary>
     /// <returns>
-    /// The containers by id, as the engine describes them. And the load balancer of the node, as Docker describes it. Null if there are none.
+    /// The engine's container entries keyed by ID, plus a Docker-style entry for the node's load balancer, or null if there are none.
     /// </returns>
-    /// <remarks>The engine can have two networks for the network, if the name of the first one was in use.</remarks>
+    /// <remarks>A cluster network can have two backing networks if the preferred name was taken.</remarks>
     public static async Task<JsonElement?> GetContainersAsync(
         this INodeEngine engine,
         Network network,
@@ -75,10 +74,10 @@ internal static class EngineNetworkReader
     }
 
     /// <summary>
-    /// Finds the network of the engine through which the containers of this node join a network of the cluster. The engine knows only a local
-    /// network. Tools in containers find the address for other nodes by the scope, also on workers.
+    /// Finds a backing network and presents it as a cluster network. The engine reports it as local, but tools in containers rely on the
+    /// scope to find the address that other nodes can reach, even on workers.
     /// </summary>
-    /// <returns>The network, with the scope and the driver of the cluster. Null if the id belongs to no such network.</returns>
+    /// <returns>The network with the swarm scope and overlay driver, or null if the ID does not identify a backing network.</returns>
     public static async Task<JsonElement?> FindJoinedNetworkAsync(this INodeEngine engine, string id, CancellationToken cancellationToken)
     {
         using JsonDocument? found = await engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", cancellationToken);
@@ -95,11 +94,11 @@ internal static class EngineNetworkReader
         return changed.RootElement.Clone();
     }
 
-    /// <summary>Gets whether a user of the engine has created a network with this name.</summary>
+    /// <summary>Checks whether the engine has a network with this name, ignoring backing networks.</summary>
     public static async Task<bool> HasNetworkAsync(this INodeEngine engine, string name, CancellationToken cancellationToken) =>
         (await engine.ListNetworksAsync("", cancellationToken)).Any(n => GetText(n, "Name") == name && GetClusterNetworkId(n) is null);
 
-    /// <summary>Gets the id of the network of the cluster that a network of the engine belongs to. Null if there is none.</summary>
+    /// <summary>Gets the ID of the cluster network that an engine network backs, or null if there is none.</summary>
     public static string? GetClusterNetworkId(JsonElement network) =>
         network.TryGetProperty("Labels", out JsonElement labels)
         && labels.ValueKind == JsonValueKind.Object
@@ -107,7 +106,7 @@ internal static class EngineNetworkReader
             ? id.GetString()
             : null;
 
-    /// <summary>Gets a text of a network. Empty if it is missing.</summary>
+    /// <summary>Gets a string property of a network, or an empty string if it is missing.</summary>
     public static string GetText(JsonElement network, string name) =>
         network.TryGetProperty(name, out JsonElement value) ? value.GetString() ?? "" : "";
 }

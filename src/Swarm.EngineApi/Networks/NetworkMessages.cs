@@ -6,7 +6,7 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Networks;
 
-/// <summary>A network, as the routes of networks return it. The networks of a task have another form.</summary>
+/// <summary>A network as returned by the <c>/networks</c> routes. Networks embedded in a task use a different shape.</summary>
 internal sealed record DockerNetworkResource
 {
     public string Name { get; set; } = "";
@@ -38,7 +38,7 @@ internal sealed record DockerNetworkResource
 
     public bool ConfigOnly { get; set; }
 
-    /// <summary>Gets or sets the containers of this node in the network, as the engine describes them.</summary>
+    /// <summary>Gets or sets this node's containers on the network, as reported by the engine.</summary>
     public JsonElement? Containers { get; set; }
 
     public Dictionary<string, string>? Options { get; set; }
@@ -54,7 +54,7 @@ internal sealed record DockerNetworkResource
     public SortedDictionary<string, DockerNetworkService>? Services { get; set; }
 }
 
-/// <summary>The address ranges of a network.</summary>
+/// <summary>A network's IP address management (IPAM) settings.</summary>
 internal sealed record DockerAddressManagement
 {
     public string Driver { get; set; } = "";
@@ -64,7 +64,7 @@ internal sealed record DockerAddressManagement
     public List<DockerAddressRange>? Config { get; set; }
 }
 
-/// <summary>An address range of a network.</summary>
+/// <summary>An address range within a network.</summary>
 [OmitEmpty]
 internal sealed record DockerAddressRange
 {
@@ -75,7 +75,7 @@ internal sealed record DockerAddressRange
 
     public string Gateway { get; set; } = "";
 
-    /// <summary>Gets or sets the addresses that no task gets, by name.</summary>
+    /// <summary>Gets or sets the reserved addresses that are never assigned to tasks, keyed by name.</summary>
     public Dictionary<string, string>? AuxiliaryAddresses { get; set; }
 }
 
@@ -91,7 +91,7 @@ internal sealed record DockerNetworkPeer
 /// <summary>A service in a network.</summary>
 internal sealed record DockerNetworkService
 {
-    /// <summary>Gets or sets the virtual address. Empty if clients use the addresses of the tasks.</summary>
+    /// <summary>Gets or sets the virtual IP, or an empty string if clients connect directly to tasks.</summary>
     [JsonPropertyName("VIP")]
     public string Vip { get; set; } = "";
 
@@ -117,14 +117,14 @@ internal sealed record DockerNetworkTask
     public Dictionary<string, string>? Info { get; set; }
 }
 
-/// <summary>A request for a new network.</summary>
+/// <summary>A request to create a network.</summary>
 internal sealed record DockerNetworkRequest
 {
     public string Name { get; set; } = "";
 
     public string Driver { get; set; } = "";
 
-    /// <summary>Gets or sets the scope: swarm, local, or empty for the scope of the driver.</summary>
+    /// <summary>Gets or sets the scope: swarm, local, or empty for the driver's default.</summary>
     public string Scope { get; set; } = "";
 
     [JsonPropertyName("EnableIPv4")]
@@ -149,13 +149,13 @@ internal sealed record DockerNetworkRequest
     public Dictionary<string, string>? Labels { get; set; }
 }
 
-/// <summary>The response after the removal of unused networks.</summary>
+/// <summary>The response to a network prune request.</summary>
 internal sealed record DockerNetworksPruned
 {
     public List<string>? NetworksDeleted { get; set; }
 }
 
-/// <summary>The response after a network was created.</summary>
+/// <summary>The response to a network creation request.</summary>
 internal sealed record DockerNetworkCreated
 {
     public string Id { get; set; } = "";

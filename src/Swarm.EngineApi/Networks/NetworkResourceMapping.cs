@@ -7,10 +7,10 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Networks;
 
-/// <summary>Converts networks for the routes of networks.</summary>
+/// <summary>Converts networks to and from the format used by the <c>/networks</c> routes.</summary>
 internal static class NetworkResourceMapping
 {
-    /// <summary>The scope of the cluster's networks.</summary>
+    /// <summary>The scope of cluster networks.</summary>
     public const string Scope = "swarm";
 
     /// <summary>Converts a network.</summary>
@@ -70,7 +70,7 @@ internal static class NetworkResourceMapping
         return spec;
     }
 
-    // Docker's managers add their own option to the options of the user.
+    // Docker's managers add this option to any that the user supplied.
     private static Dictionary<string, string>? GetAddressOptions(Network network)
     {
         Dictionary<string, string>? options = ObjectMapping.ToMap(network.Ipam?.Driver?.Options);

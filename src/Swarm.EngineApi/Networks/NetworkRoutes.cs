@@ -16,7 +16,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Networks;
 
-/// <summary>The routes of networks. A list contains the networks of the cluster and of the node's Docker Engine.</summary>
+/// <summary>Network routes. Listings combine cluster networks with those of the node's Docker Engine.</summary>
 internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, TimeProvider time)
 {
     private const string Kind = "network";
@@ -100,7 +100,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         bool isOfCluster = isOverlay || sent.Scope == NetworkResourceMapping.Scope;
         if (isOfCluster && sent.Name is "default" or "none")
         {
-            // Docker's text ends with a space.
+            // The trailing space matches Docker's message.
             throw EngineApiException.Forbidden($"operation is not permitted on predefined {sent.Name} network ");
         }
 
@@ -144,7 +144,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         await request.WriteEmptyAsync(StatusCodes.Status204NoContent);
     }
 
-    // Removes the unused networks of the cluster, and those of the engine.
+    // Removes unused networks from both the cluster and the engine.
     private async Task PruneAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("label", "label!", "until");
@@ -173,17 +173,17 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             }
             catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound)
             {
-                // Somebody uses the network now, or has removed it.
+                // The network has since come into use or been removed.
             }
         }
 
-        // The engine also has networks through which containers join the cluster. The node removes them itself. Engines keep only networks that
-        // have all these labels. So with labels of the user, they also remove these networks, and the node creates them again.
+        // Exclude backing networks, which the node cleans up itself. The engine spares only networks that match every 'label!' filter, so
+        // ours can't be combined with the user's. In that case backing networks are pruned too, and the node recreates them.
         string query = (filters.Has("label!") ? filters : filters.With("label!", NetworkObjects.EngineNetworkLabel)).ToQuery();
         using JsonDocument? pruned = await engine.PostAsync("/networks/prune" + query, body: null, request.Aborted);
         if (pruned is null && state is null)
         {
-            // The engine responds with the reason.
+            // Forward the request so that the client gets the engine's error.
             await engine.ForwardAsync(request);
             return;
         }
@@ -200,7 +200,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         await request.WriteAsync(new DockerNetworksPruned { NetworksDeleted = removed.Count > 0 ? removed : null });
     }
 
-    // Finds the network that the path names. Returns null if it can only be a network of the engine.
+    // Finds the cluster network named in the path, or returns null if the engine should handle the request.
     private async Task<(StoreView State, Network Network)?> FindAsync(EngineRequest request, string scope)
     {
         string reference = request.Path("id");

@@ -11,7 +11,7 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Nodes;
 
-/// <summary>Converts nodes.</summary>
+/// <summary>Converts nodes between the control API and the Engine API.</summary>
 [Mapper]
 [UseStaticMapper(typeof(ValueMapping))]
 internal static partial class NodeMapping
@@ -32,9 +32,9 @@ internal static partial class NodeMapping
             ManagerStatus = ToDocker(node.ManagerStatus),
         }.WithIdAndTimes(node);
 
-    /// <summary>Converts the spec of a node.</summary>
-    /// <returns>The spec without the membership, because Docker's API does not have it.</returns>
-    /// <exception cref="EngineApiException">The role or the availability is missing, or not valid.</exception>
+    /// <summary>Converts a node spec.</summary>
+    /// <returns>The spec with its membership unset, since Docker's API has no such field.</returns>
+    /// <exception cref="EngineApiException">The role or availability is missing or invalid.</exception>
     public static NodeSpec ToSpec(DockerNodeSpec spec) =>
         new()
         {
@@ -61,7 +61,7 @@ internal static partial class NodeMapping
             EngineVersion = stored.EngineVersion,
             Labels = ObjectMapping.GetUserLabels(stored.Labels),
 
-            // Docker has no plugins for runtimes.
+            // Docker has no runtime plugin type.
             Plugins = [.. stored.Plugins.Where(static p => p.Type != RuntimeNames.PluginType).Select(ToDocker)],
         };
 

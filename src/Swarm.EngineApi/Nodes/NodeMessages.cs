@@ -6,7 +6,7 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Nodes;
 
-/// <summary>A node of the cluster.</summary>
+/// <summary>A cluster node.</summary>
 internal sealed record DockerNode : DockerObject
 {
     public DockerNodeSpec Spec { get; set; } = new();
@@ -15,12 +15,12 @@ internal sealed record DockerNode : DockerObject
 
     public DockerNodeStatus Status { get; set; } = new();
 
-    /// <summary>Gets or sets the status as a manager. Null for a worker.</summary>
+    /// <summary>Gets or sets the manager status, or null for a worker.</summary>
     [OmitEmpty]
     public DockerManagerStatus? ManagerStatus { get; set; }
 }
 
-/// <summary>The settings of a node that users can change.</summary>
+/// <summary>A node's user-configurable settings.</summary>
 internal sealed record DockerNodeSpec
 {
     [OmitEmpty]
@@ -57,7 +57,7 @@ internal sealed record DockerNodeDescription
     public List<DockerNodeStorage>? CsiInfo { get; set; }
 }
 
-/// <summary>The engine of a node.</summary>
+/// <summary>A node's container engine.</summary>
 [OmitEmpty]
 internal sealed record DockerEngineDescription
 {
@@ -68,7 +68,7 @@ internal sealed record DockerEngineDescription
     public List<DockerPluginDescription>? Plugins { get; set; }
 }
 
-/// <summary>A plugin of an engine.</summary>
+/// <summary>An engine plugin.</summary>
 [OmitEmpty]
 internal sealed record DockerPluginDescription
 {
@@ -77,13 +77,13 @@ internal sealed record DockerPluginDescription
     public string Name { get; set; } = "";
 }
 
-/// <summary>A storage plugin of a node.</summary>
+/// <summary>A storage plugin on a node.</summary>
 [OmitEmpty]
 internal sealed record DockerNodeStorage
 {
     public string PluginName { get; set; } = "";
 
-    /// <summary>Gets or sets the id that the plugin gave to the node.</summary>
+    /// <summary>Gets or sets the ID that the plugin assigned to the node.</summary>
     [JsonPropertyName("NodeID")]
     public string NodeId { get; set; } = "";
 
@@ -92,7 +92,7 @@ internal sealed record DockerNodeStorage
     public DockerTopology? AccessibleTopology { get; set; }
 }
 
-/// <summary>A place in the topology of a storage system, for example a region and a zone.</summary>
+/// <summary>A location in a storage topology, such as a region and zone.</summary>
 internal sealed record DockerTopology
 {
     [OmitEmpty]
@@ -117,7 +117,7 @@ internal sealed record DockerManagerStatus
 {
     public bool Leader { get; set; }
 
-    /// <summary>Gets or sets whether the leader reaches the manager: unknown, unreachable or reachable.</summary>
+    /// <summary>Gets or sets the manager's reachability from the leader: unknown, unreachable or reachable.</summary>
     public string Reachability { get; set; } = "";
 
     public string Addr { get; set; } = "";

@@ -11,7 +11,7 @@ using Membership = Swarm.Api.NodeSpec.Types.Membership;
 
 namespace Swarm.EngineApi.Nodes;
 
-/// <summary>The routes of nodes.</summary>
+/// <summary>Routes for listing, inspecting, updating and removing nodes.</summary>
 internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeSpecs readSpecs)
 {
     private const string Kind = "node";
@@ -115,18 +115,19 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
 }
 
 /// <summary>
-/// Writes the list of all nodes. Each <c>docker</c> command that waits for a service requests this list five times per second, but nodes
-/// change rarely. So this class keeps the last JSON text. Thread-safe.
+/// Caches the serialized node list. Nodes rarely change, but every <c>docker</c> command that is waiting for a service polls the list five
+/// times per second. Thread-safe.
 /// </summary>
 internal sealed class NodeList
 {
     private volatile Written? _last;
 
-    /// <summary>Writes the list as JSON, in the order of the ids.</summary>
-    /// <param name="nodes">All nodes with their status as managers.</param>
+    /// <summary>Serializes the list as JSON, ordered by ID.</summary>
+    /// <param name="nodes">All nodes, with manager status filled in.</param>
     public ReadOnlyMemory<byte> Write(IReadOnlyList<Node> nodes)
     {
-        // Stored objects never change. So the comparison only reads the content of managers, which are copies with their status.
+        // This comparison is cheap: stored nodes are immutable and match by reference. Only managers, which are copied to add their status,
+        // are compared by value.
         if (_last is not { } last || !last.Nodes.SequenceEqual(nodes))
         {
             List<DockerNode> list = [.. ClusterObjects.InOrder(nodes).Select(NodeMapping.ToDocker)];

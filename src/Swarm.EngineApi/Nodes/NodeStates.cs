@@ -3,7 +3,7 @@ using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Clusters;
 
-/// <summary>Describes the state of the node in Docker's words.</summary>
+/// <summary>Describes the node's state using Docker's wording.</summary>
 internal static class NodeStates
 {
     public const string NoSwarm =
@@ -29,7 +29,7 @@ internal static class NodeStates
             _ => "error",
         };
 
-    /// <summary>Gets the state with the role of an active node, for example <c>active/manager</c>.</summary>
+    /// <summary>Gets the state, plus the role if the node is active, as in <c>active/manager</c>.</summary>
     public static string GetStateAndRole(SwarmNodeStatus status) =>
         status.State switch
         {
@@ -38,8 +38,8 @@ internal static class NodeStates
             _ => GetLocalState(status),
         };
 
-    /// <summary>Finds the reason why this node cannot read and change the cluster.</summary>
-    /// <returns>The text for the client. Null if the node can do it.</returns>
+    /// <summary>Determines why this node cannot read or modify the cluster.</summary>
+    /// <returns>The error message for the client, or null if the node is a running manager.</returns>
     public static string? FindProblem(SwarmNodeStatus status) =>
         status.State switch
         {

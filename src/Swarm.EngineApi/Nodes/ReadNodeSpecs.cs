@@ -4,24 +4,22 @@ using Swarm.Api.Objects;
 
 namespace Swarm.EngineApi.Nodes;
 
-/// <summary>
-/// Remembers the specs of nodes that clients have read. Thread-safe.
-/// </summary>
+/// <summary>A thread-safe cache of the node specs that clients have read.</summary>
 /// <remarks>
-/// With each change, a client sends the version of the node that it has read. Managers increase this version also when only the state of the
-/// node changes, for example while it gets a new certificate. They would then reject the change, although nobody else has changed the spec.
+/// A client sends the node version it last read with each update. Managers increment that version even when only the node's status changes,
+/// such as during certificate renewal. Without this cache, the update would be rejected even though no one else changed the spec.
 /// </remarks>
 internal sealed class ReadNodeSpecs
 {
-    /// <summary>The maximum number of specs. A new one replaces the oldest one.</summary>
+    /// <summary>The cache capacity. The oldest spec is evicted first.</summary>
     public const int MaxSpecs = 1_000;
 
     private readonly Lock _lock = new();
     private readonly Dictionary<(string Id, ulong Version), NodeSpec> _specs = [];
     private readonly Queue<(string Id, ulong Version)> _order = new();
 
-    /// <summary>Adds the spec of a node that a client reads.</summary>
-    /// <param name="node">The node. Its spec must not change.</param>
+    /// <summary>Caches the spec of a node that is being returned to a client.</summary>
+    /// <param name="node">The node. Its spec must not be modified afterward.</param>
     public void Add(Node node)
     {
         (string, ulong) key = (node.Id, node.Meta?.Version?.Index ?? 0);
@@ -41,7 +39,7 @@ internal sealed class ReadNodeSpecs
     }
 
     /// <summary>Finds the spec that a client has read.</summary>
-    /// <returns>The spec. Null if nobody has read this version lately.</returns>
+    /// <returns>The spec, or null if no client has read this version recently.</returns>
     public NodeSpec? Find(string id, ulong version)
     {
         lock (_lock)

@@ -8,19 +8,19 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Objects;
 
-/// <summary>Finds stored objects as Docker does: by an exact id, by an exact name, or by the first characters of an id.</summary>
+/// <summary>Looks up stored objects the way Docker does: by full ID, exact name, or ID prefix.</summary>
 internal static class ClusterObjects
 {
     /// <summary>Finds an object.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="kind">The kind as in Docker's error text, for example <c>service</c>.</param>
-    /// <param name="reference">The id or name from the client.</param>
-    /// <exception cref="EngineApiException">No object matches, or several objects do.</exception>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="kind">The object kind as it appears in Docker's error messages, for example <c>service</c>.</param>
+    /// <param name="reference">The ID or name sent by the client.</param>
+    /// <exception cref="EngineApiException">The reference matches no object or is ambiguous.</exception>
     public static T Find<T>(IStoreReader state, string kind, string reference)
         where T : class, IStoreObject => TryFind<T>(state, kind, reference) ?? throw EngineApiException.NotFound(kind, reference);
 
     /// <summary>Finds an object, or returns null if no object matches.</summary>
-    /// <exception cref="EngineApiException">Several objects match.</exception>
+    /// <exception cref="EngineApiException">The reference is ambiguous.</exception>
     public static T? TryFind<T>(IStoreReader state, string kind, string reference)
         where T : class, IStoreObject
     {
@@ -39,22 +39,22 @@ internal static class ClusterObjects
         };
     }
 
-    /// <summary>Gets the objects of a list in Docker's order: by id.</summary>
+    /// <summary>Sorts objects by ID, as Docker does in list responses.</summary>
     public static IEnumerable<T> InOrder<T>(IEnumerable<T> objects)
         where T : class, IStoreObject => objects.OrderBy(static o => o.Id, StringComparer.Ordinal);
 
-    /// <summary>Gets whether an object matches the filters for ids, names and labels.</summary>
+    /// <summary>Determines whether an object matches the ID, name and label filters.</summary>
     public static bool Matches(Filters filters, string id, string name, Annotations? annotations) =>
         filters.MatchesPrefix("id", id) && filters.MatchesPrefix("name", name) && filters.MatchesLabels("label", annotations?.Labels);
 
-    /// <summary>Gets whether tasks have a runtime that the client requests. By default, Docker lists only containers.</summary>
+    /// <summary>Determines whether a task spec matches the runtime filter. Without a filter, Docker lists only containers.</summary>
     public static bool MatchesRuntime(Filters filters, TaskSpec? spec)
     {
         string name = RuntimeNames.GetFilterName(spec);
         return filters.Has("runtime") ? filters.Matches("runtime", name) : name is "container" or "";
     }
 
-    // The store ignores upper and lower case in names. Docker does not.
+    // Names are case-insensitive in the store but case-sensitive in Docker.
     private static IEnumerable<T> FindByName<T>(IStoreReader state, string name)
         where T : class, IStoreObject
     {
@@ -66,7 +66,7 @@ internal static class ClusterObjects
                 .Where(o => ObjectNaming.GetName(o) == name);
         }
 
-        // Tasks have no index of names, but their names end with their ids.
+        // Tasks aren't indexed by name, but a task's name ends with its ID.
         return state.Get<T>(name[(name.LastIndexOf('.') + 1)..]) is { } task && ObjectNaming.GetName(task) == name ? [task] : [];
     }
 }

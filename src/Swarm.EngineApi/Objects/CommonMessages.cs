@@ -4,14 +4,14 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Objects;
 
-/// <summary>The response after an object was created.</summary>
+/// <summary>The response to a create request.</summary>
 internal sealed record DockerCreated
 {
     [JsonPropertyName("ID")]
     public string Id { get; set; } = "";
 }
 
-/// <summary>The first properties of each stored object.</summary>
+/// <summary>The properties common to all stored objects, which are serialized first.</summary>
 internal abstract record DockerObject
 {
     [JsonPropertyName("ID")]
@@ -28,14 +28,14 @@ internal abstract record DockerObject
     public string UpdatedAt { get; set; } = "";
 }
 
-/// <summary>The version of an object. An update must contain it.</summary>
+/// <summary>The object version, which must be sent with every update.</summary>
 internal sealed record DockerObjectVersion
 {
     [OmitEmpty]
     public ulong Index { get; set; }
 }
 
-/// <summary>A driver for networks, logs, secrets or volumes, and its options.</summary>
+/// <summary>A network, log, secret or volume driver and its options.</summary>
 [OmitEmpty]
 internal sealed record DockerDriver
 {
@@ -51,14 +51,14 @@ internal sealed record DockerTlsInfo
     /// <summary>Gets or sets the root certificates in PEM format.</summary>
     public string TrustRoot { get; set; } = "";
 
-    /// <summary>Gets or sets the name of the issuer in DER format.</summary>
+    /// <summary>Gets or sets the DER-encoded issuer name.</summary>
     public byte[]? CertIssuerSubject { get; set; }
 
-    /// <summary>Gets or sets the public key of the issuer in DER format.</summary>
+    /// <summary>Gets or sets the issuer's DER-encoded public key.</summary>
     public byte[]? CertIssuerPublicKey { get; set; }
 }
 
-/// <summary>The network whose settings another network uses.</summary>
+/// <summary>The network from which another network inherits its configuration.</summary>
 internal sealed record DockerNetworkSource
 {
     public string Network { get; set; } = "";

@@ -3,16 +3,16 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Json;
 
-/// <summary>Converts the values of enums into the texts of the Engine API. The texts are the names in lower case.</summary>
+/// <summary>Converts enum values to and from the lowercase names used by the Engine API.</summary>
 internal static class EnumText
 {
     public static string Write<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
-    /// <summary>Gets the value of a text, in any case.</summary>
-    /// <param name="text">The text. Empty means the first value.</param>
-    /// <param name="what">The name of the setting, for the error text.</param>
-    /// <exception cref="EngineApiException">There is no such value. Docker ignores some of these errors.</exception>
+    /// <summary>Parses an enum name, ignoring case.</summary>
+    /// <param name="text">The name to parse. An empty string yields the default value.</param>
+    /// <param name="what">The setting name to use in the error message.</param>
+    /// <exception cref="EngineApiException">The name is not recognized. Docker ignores some of these errors.</exception>
     public static T Read<T>(string text, string what)
         where T : struct, Enum
     {
@@ -29,17 +29,17 @@ internal static class EnumText
         throw EngineApiException.BadRequest($"invalid {what}: \"{text}\"");
     }
 
-    /// <summary>Gets the value of a text, in any case. Numbers and empty texts have no value.</summary>
-    /// <returns>True if there is such a value.</returns>
+    /// <summary>Tries to parse an enum name, ignoring case. Numbers and empty strings are rejected.</summary>
+    /// <returns>True if the name was recognized.</returns>
     public static bool TryRead<T>(string text, out T value)
         where T : struct, Enum =>
         Enum.TryParse(text, ignoreCase: true, out value)
         && Enum.IsDefined(value)
         && value.ToString().Equals(text, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Reads the values of a filter, in any case.</summary>
-    /// <returns>The values. Empty if the filter accepts all of them.</returns>
-    /// <exception cref="EngineApiException">There is no such value. Docker reports this as an error of the server.</exception>
+    /// <summary>Parses a filter's values, ignoring case.</summary>
+    /// <returns>The values, or an empty list if the filter matches everything.</returns>
+    /// <exception cref="EngineApiException">A value is not recognized. Docker reports this as a server error.</exception>
     public static List<T> ReadFilter<T>(Filters filters, string key)
         where T : struct, Enum =>
         [

@@ -5,10 +5,10 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Objects;
 
-/// <summary>Converts the parts that most objects have.</summary>
+/// <summary>Converts the fields common to most objects.</summary>
 internal static class ObjectMapping
 {
-    /// <summary>Sets the id, the version and the times of a message.</summary>
+    /// <summary>Sets a message's ID, version and timestamps.</summary>
     public static T WithIdAndTimes<T>(this T message, IStoreObject stored)
         where T : DockerObject
     {
@@ -22,13 +22,11 @@ internal static class ObjectMapping
     /// <summary>Copies labels or options.</summary>
     public static Dictionary<string, string> CopyMap(MapField<string, string>? map) => map is null ? [] : new(map);
 
-    /// <summary>Converts options. Without options, the result is null.</summary>
+    /// <summary>Copies options, or returns null if there are none.</summary>
     public static Dictionary<string, string>? ToMap(MapField<string, string>? map) => map is { Count: > 0 } ? CopyMap(map) : null;
 
-    /// <summary>
-    /// Copies the labels of a task or an engine, without the data that this project stores there. Docker's API has no such data.
-    /// </summary>
-    /// <returns>A new map. Empty if users have set no labels.</returns>
+    /// <summary>Copies task or engine labels, omitting the internal extension labels that Docker's API doesn't have.</summary>
+    /// <returns>A new dictionary, which is empty if there are no user-defined labels.</returns>
     public static Dictionary<string, string> GetUserLabels(MapField<string, string>? map)
     {
         Dictionary<string, string> labels = CopyMap(map);
@@ -40,7 +38,7 @@ internal static class ObjectMapping
         return labels;
     }
 
-    /// <summary>Creates the name and the labels of a spec.</summary>
+    /// <summary>Creates a spec's annotations from a name and labels.</summary>
     public static Annotations ToAnnotations(string name, Dictionary<string, string>? labels) =>
         new() { Name = name, Labels = { labels ?? [] } };
 }

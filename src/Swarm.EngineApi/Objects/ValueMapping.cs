@@ -5,9 +5,9 @@ using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.EngineApi.Json;
 
-// Mapperly writes the partial methods of the classes with [Mapper] during the build. They copy the properties with equal names, so a new
-// field is one line in its message. A value of another type needs a method for its two types. The build fails if a property has no source.
-// Mapperly treats all references in stored messages as nullable, so the types of such a method are nullable, too.
+// Mapperly generates the partial methods of [Mapper] classes at build time. It matches properties by name, so a new field only needs to be
+// added to its message. Properties whose types differ need a conversion method, and a property without a source fails the build. Conversion
+// methods use nullable types because Mapperly treats every reference in a stored message as nullable.
 [assembly: MapperDefaults(
     PropertyNameMappingStrategy = PropertyNameMappingStrategy.CaseInsensitive,
     RequiredMappingStrategy = RequiredMappingStrategy.Target,
@@ -16,7 +16,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Objects;
 
-/// <summary>Converts the values that many messages contain.</summary>
+/// <summary>Value conversions shared by many messages.</summary>
 internal static class ValueMapping
 {
     public static DockerDriver? ToDocker(Driver? stored) =>
@@ -35,6 +35,6 @@ internal static class ValueMapping
 
     public static Duration? ToDuration(long? sent) => sent is { } nanoseconds ? GoTime.FromNanoseconds(nanoseconds) : null;
 
-    /// <summary>Converts a duration that cannot be null in the Engine API. There, 0 means that it is missing.</summary>
+    /// <summary>Converts a non-nullable Engine API duration, where 0 means unset.</summary>
     public static Duration? ToDurationOrNull(long sent) => sent == 0 ? null : GoTime.FromNanoseconds(sent);
 }

@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Secrets;
 
-/// <summary>The routes of configs. Responses contain their data.</summary>
+/// <summary>Handles the config routes. Responses include the config data.</summary>
 internal sealed class ConfigRoutes(ClusterAccess cluster) : DataRoutes<Config, DockerConfigSpec>(cluster, "config", "id", "label", "name")
 {
     protected override DockerConfigSpec ToDocker(Config stored) =>

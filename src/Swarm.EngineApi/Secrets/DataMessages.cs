@@ -23,7 +23,7 @@ internal record DockerConfigSpec
     [OmitEmpty]
     public byte[]? Data { get; set; }
 
-    /// <summary>Gets or sets the template language. Null if the data is no template.</summary>
+    /// <summary>Gets or sets the template language, or null if the data is not a template.</summary>
     [JsonPropertyOrder(2)]
     [OmitEmpty]
     public DockerDriver? Templating { get; set; }
@@ -32,7 +32,7 @@ internal record DockerConfigSpec
 /// <summary>The content of a secret.</summary>
 internal sealed record DockerSecretSpec : DockerConfigSpec
 {
-    /// <summary>Gets or sets the driver that provides the data. Null if the cluster stores the data.</summary>
+    /// <summary>Gets or sets the driver that provides the data, or null if the data is stored in the cluster.</summary>
     [JsonPropertyOrder(1)]
     [OmitEmpty]
     public DockerDriver? Driver { get; set; }

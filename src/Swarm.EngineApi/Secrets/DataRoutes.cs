@@ -11,7 +11,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Secrets;
 
-/// <summary>The routes of secrets and configs. They differ only in their messages.</summary>
+/// <summary>Base class for the secret and config routes, which differ only in their message types.</summary>
 internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind, params string[] filterKeys)
     where T : class, IStoreObject
     where TSpec : DockerConfigSpec, new()
@@ -31,7 +31,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
         routes.Delete(path + "/{id}", static (r, request) => r.RemoveAsync(request));
     }
 
-    /// <summary>Converts a spec without its name and labels.</summary>
+    /// <summary>Converts a spec, except for its name and labels.</summary>
     protected abstract TSpec ToDocker(T stored);
 
     protected abstract ByteString GetData(T stored);
@@ -84,7 +84,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
         TSpec sent = await request.ReadAsync<TSpec>();
         if (sent.Templating is not null && request.Version < new Version(1, 37))
         {
-            // The client could not show the setting again.
+            // A client this old couldn't read the setting back.
             throw EngineApiException.BadRequest($"{kind} templating is not supported on the specified API version: {request.Version}");
         }
 
@@ -122,7 +122,8 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
         string reference = request.Path("id");
         T stored = VersionNames.Find<T>(state, kind, reference);
 
-        // The name means all versions. Otherwise the previous version would get this name. If a service uses a version, the first call fails.
+        // Removing by name removes all versions; otherwise the previous version would inherit the name. Versions in use go first, so the
+        // request fails before anything is deleted.
         IReadOnlyList<T> versions = VersionNames.GetVersions<T>(state, reference);
         IEnumerable<T> removed = versions.Contains(stored) ? versions.OrderByDescending(v => IsUsed(state, v.Id)) : [stored];
         foreach (T version in removed)

@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Secrets;
 
-/// <summary>The routes of secrets. Responses do not contain their data.</summary>
+/// <summary>Handles the secret routes. Responses never include the secret data.</summary>
 internal sealed class SecretRoutes(ClusterAccess cluster)
     : DataRoutes<Secret, DockerSecretSpec>(cluster, "secret", "id", "label", "name", "names")
 {

@@ -11,22 +11,22 @@ using Swarm.Store;
 namespace Swarm.EngineApi.Secrets;
 
 /// <summary>
-/// The names of secrets and configs for Docker's clients, which know no <see cref="DataVersion"/>. They find an object by its name, and use its
-/// id for services. So the latest version has the name of the first version here. Pure functions.
+/// Pure functions that map secret and config names for Docker clients, which are unaware of <see cref="DataVersion"/>. These clients
+/// resolve a name to an ID for use in services, so the latest version is exposed under the original name.
 /// </summary>
 internal static class VersionNames
 {
-    /// <summary>The number of versions that a change keeps, as with <c>swarmctl stack deploy</c>.</summary>
+    /// <summary>The number of versions retained after an update, matching <c>swarmctl stack deploy</c>.</summary>
     public const int MaxVersions = 10;
 
     private const string FirstVersion = ".v1";
 
-    /// <summary>Finds a secret or config by its id, or by a name that <see cref="Get"/> returns.</summary>
+    /// <summary>Finds a secret or config by ID, or by a name returned from <see cref="Get"/>.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="kind">The kind as in Docker's error text.</param>
-    /// <param name="reference">The id or name from the client.</param>
-    /// <exception cref="EngineApiException">No object matches, or several objects do.</exception>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="kind">The object kind as it appears in Docker's error messages.</param>
+    /// <param name="reference">The ID or name sent by the client.</param>
+    /// <exception cref="EngineApiException">The reference matches no object or is ambiguous.</exception>
     public static T Find<T>(IStoreReader state, string kind, string reference)
         where T : class, IStoreObject
     {
@@ -50,15 +50,15 @@ internal static class VersionNames
         return ClusterObjects.Find<T>(state, kind, reference);
     }
 
-    /// <summary>Gets all versions with a name, the latest last.</summary>
+    /// <summary>Gets all versions of the named object, oldest first.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
     public static IReadOnlyList<T> GetVersions<T>(IStoreReader state, string name)
         where T : class, IStoreObject =>
         DataVersion.Sort(state.ByNamePrefix<T>(name).Where(v => DataVersion.Of(GetAnnotations(v)).Name == name));
 
-    /// <summary>Gets the name of a secret or config for Docker's clients.</summary>
+    /// <summary>Gets the name that Docker clients see for a secret or config.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
-    /// <returns>For example <c>password</c> for the latest version, and <c>password.v1</c> for the first of several versions.</returns>
+    /// <returns>A name such as <c>password</c> for the latest version, or <c>password.v1</c> for the first of several.</returns>
     public static string Get<T>(IStoreReader state, T data)
         where T : class, IStoreObject
     {
@@ -71,9 +71,9 @@ internal static class VersionNames
         return version.Number == 1 ? version.Name + FirstVersion : data.Name;
     }
 
-    /// <summary>Gives the secrets and configs of a service the same names as in their lists.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="spec">The spec of the service. It changes.</param>
+    /// <summary>Renames a service's secret and config references to match the names in list responses.</summary>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="spec">The service spec, which is modified in place.</param>
     public static void Show(IStoreReader state, DockerServiceSpec? spec)
     {
         foreach (DockerSecretReference reference in spec?.TaskTemplate?.ContainerSpec?.Secrets ?? [])
@@ -87,11 +87,13 @@ internal static class VersionNames
         }
     }
 
-    /// <summary>Prepares the annotations that a client sends for an existing object.</summary>
+    /// <summary>Restores the version information in the annotations that a client sent for an existing object.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="state">The state of the cluster.</param>
+    /// <param name="state">The cluster state.</param>
     /// <param name="data">The object.</param>
-    /// <param name="sent">The annotations. If they have the name from <see cref="Get"/>, they receive the real name and the labels of the version.</param>
+    /// <param name="sent">
+    /// The annotations. If they use the name from <see cref="Get"/>, the stored name and version labels are applied to them.
+    /// </param>
     public static void Restore<T>(IStoreReader state, T data, Annotations sent)
         where T : class, IStoreObject
     {
@@ -101,8 +103,11 @@ internal static class VersionNames
         }
     }
 
-    /// <summary>Gets whether new data of an object becomes a new version, as with <c>swarmctl stack deploy</c>. Docker rejects it.</summary>
-    /// <returns>True for the objects of stacks.</returns>
+    /// <summary>
+    /// Determines whether changing an object's data creates a new version, as with <c>swarmctl stack deploy</c>. Docker rejects such
+    /// changes.
+    /// </summary>
+    /// <returns>True if the stored and sent objects belong to the same stack.</returns>
     public static bool CanChange(Annotations? stored, Annotations sent) =>
         stored?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true
         && sent.Labels.TryGetValue(ObjectNaming.StackLabel, out string? other)

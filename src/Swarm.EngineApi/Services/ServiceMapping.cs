@@ -9,13 +9,13 @@ using Status = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.EngineApi.Services;
 
-/// <summary>Converts stored services to the messages of the Engine API. Thread-safe.</summary>
+/// <summary>Converts stored services to Engine API messages. This class is thread-safe.</summary>
 internal static class ServiceMapping
 {
     /// <summary>Converts a service for a response.</summary>
     /// <param name="service">The stored service.</param>
     /// <param name="insertDefaults">True to replace missing values in the spec with their defaults.</param>
-    /// <returns>The service without the numbers of its tasks.</returns>
+    /// <returns>The service, without task counts.</returns>
     public static DockerService ToDocker(Service service, bool insertDefaults = false)
     {
         ServiceSpec stored = service.Spec ?? new ServiceSpec();
@@ -35,7 +35,7 @@ internal static class ServiceMapping
         }.WithIdAndTimes(service);
     }
 
-    /// <summary>Converts the numbers of the tasks of a service.</summary>
+    /// <summary>Converts a service's task counts.</summary>
     public static DockerServiceStatus ToDocker(ListServiceStatusesResponse.Types.ServiceStatus status) =>
         new()
         {

@@ -6,7 +6,7 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Services;
 
-/// <summary>A service, as clients read it.</summary>
+/// <summary>A service as returned to clients.</summary>
 internal sealed record DockerService : DockerObject
 {
     public DockerServiceSpec Spec { get; set; } = new();
@@ -19,7 +19,7 @@ internal sealed record DockerService : DockerObject
     [OmitEmpty]
     public DockerUpdateStatus? UpdateStatus { get; set; }
 
-    /// <summary>Gets or sets the numbers of tasks. Only lists contain them, if the client requests them.</summary>
+    /// <summary>Gets or sets the task counts, which are included only in list responses and only on request.</summary>
     [OmitEmpty]
     public DockerServiceStatus? ServiceStatus { get; set; }
 
@@ -40,7 +40,7 @@ internal sealed record DockerUpdateStatus
     public string Message { get; set; } = "";
 }
 
-/// <summary>The numbers of tasks of a service.</summary>
+/// <summary>A service's task counts.</summary>
 internal sealed record DockerServiceStatus
 {
     public ulong RunningTasks { get; set; }
@@ -58,7 +58,7 @@ internal sealed record DockerJobStatus
     public string LastExecution { get; set; } = "";
 }
 
-/// <summary>The response after a service was created.</summary>
+/// <summary>The response to a service create request.</summary>
 internal sealed record DockerServiceCreated
 {
     [JsonPropertyName("ID")]
@@ -68,7 +68,7 @@ internal sealed record DockerServiceCreated
     public List<string>? Warnings { get; set; }
 }
 
-/// <summary>The response after a service was updated.</summary>
+/// <summary>The response to a service update request.</summary>
 internal sealed record DockerServiceUpdated
 {
     public List<string>? Warnings { get; set; }

@@ -20,7 +20,7 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.EngineApi.Services;
 
-/// <summary>The routes of services.</summary>
+/// <summary>Handles the service routes.</summary>
 internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, ImageResolver images, TimeProvider time)
 {
     private const string Kind = "service";
@@ -52,7 +52,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         ];
         if (hasStatus && services.Count > 0)
         {
-            // The statuses have the order of the ids.
+            // Statuses are returned in the same order as the IDs.
             IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus> statuses = await cluster
                 .GetClient(request)
                 .Services.GetStatusesAsync(services.Select(static s => s.Id), request.Aborted);
@@ -87,7 +87,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         return shown;
     }
 
-    // The docker command shows only the message of an update.
+    // The Docker CLI shows only the update's message, so the reason has to be appended to it.
     private static string FindReason(Service service, ClusterTask[] tasks)
     {
         string? failedId = service.UpdateStatus.GetFailedTaskId();
@@ -131,7 +131,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         StoreView state = await cluster.ReadAsync(request);
         await ResolveNetworksAsync(request, state, sent);
 
-        // Docker checks the spec first.
+        // Like Docker, validate the spec before reporting a missing service.
         Service? stored = ClusterObjects.TryFind<Service>(state, Kind, request.Path("id"));
         ServiceSpec spec = ServiceSpecMapping.ToSpec(sent, request.Version, stored?.Spec);
         if (stored is null)
@@ -180,7 +180,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         await request.WriteEmptyAsync();
     }
 
-    // Replaces the names of networks by ids, because clients can send both.
+    // Clients can refer to a network by name or ID. Normalize to IDs.
     private async Task ResolveNetworksAsync(EngineRequest request, IStoreReader state, DockerServiceSpec spec)
     {
         foreach (DockerNetworkAttachmentConfig network in (spec.TaskTemplate.Networks ?? []).Concat(spec.Networks ?? []))
@@ -217,7 +217,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         ).PullOptions?.Clone();
     }
 
-    // Newer clients find the digest themselves.
+    // From API 1.30 on, clients resolve the digest themselves.
     private async Task<List<string>?> AddDigestAsync(EngineRequest request, ServiceSpec spec)
     {
         if (request.Version >= new Version(1, 30) || spec.Task.Container is not { } container)
@@ -246,7 +246,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         }
     }
 
-    // A global service without a suitable node has no task that could show a reason. The docker command would wait without a word.
+    // A global service with no eligible node has no task to report the problem, so the Docker CLI would wait silently.
     private async Task<List<string>?> AddMissingNodesAsync(EngineRequest request, Service service, List<string>? warnings)
     {
         if (service.Spec.ModeCase is not (Mode.Global or Mode.GlobalJob) || await cluster.TryReadAsync(request) is not { } state)

@@ -6,15 +6,13 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Services;
 
-/// <summary>
-/// Inserts the defaults that <c>docker service inspect</c> shows. They are SwarmKit's defaults for missing values, and nothing else.
-/// </summary>
+/// <summary>Fills in missing values with SwarmKit's defaults, as shown by <c>docker service inspect</c>.</summary>
 internal static class SpecDefaults
 {
     private const long NanosecondsPerTick = 100;
 
     /// <summary>Inserts the defaults.</summary>
-    /// <param name="spec">The converted spec. This method changes it.</param>
+    /// <param name="spec">The converted spec, which is modified in place.</param>
     public static void Insert(DockerServiceSpec spec, ServiceSpec stored)
     {
         DockerTaskSpec task = spec.TaskTemplate;
@@ -41,7 +39,7 @@ internal static class SpecDefaults
             Order = "stop-first",
         };
 
-        // A stored time of 0 is not missing: then tasks are not monitored.
+        // A stored duration of 0 disables monitoring, so it must not be treated as unset.
         config.Monitor = stored?.Monitor is null ? ToNanoseconds(SwarmDefaults.UpdateMonitor) : config.Monitor;
         return config;
     }

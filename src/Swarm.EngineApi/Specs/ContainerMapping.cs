@@ -8,14 +8,14 @@ using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the specs of containers. The credentials for the registry are not a part of the Engine API's spec.</summary>
+/// <summary>Converts container specs. Registry credentials are not part of the Engine API spec.</summary>
 [Mapper]
 [UseStaticMapper(typeof(ValueMapping))]
 [UseStaticMapper(typeof(MountMapping))]
 [UseStaticMapper(typeof(PrivilegesMapping))]
 internal static partial class ContainerMapping
 {
-    /// <summary>Converts a container, without the references that have no target.</summary>
+    /// <summary>Converts a container spec, dropping secret and config references that have no target.</summary>
     [UserMapping(Ignore = true)]
     public static DockerContainerSpec ToDocker(ContainerSpec stored)
     {

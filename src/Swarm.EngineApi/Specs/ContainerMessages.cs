@@ -45,7 +45,7 @@ internal sealed record DockerContainerSpec
 
     public DockerHealthConfig? Healthcheck { get; set; }
 
-    /// <summary>Gets or sets lines for the hosts file: an address, then names.</summary>
+    /// <summary>Gets or sets the hosts file entries, each an address followed by host names.</summary>
     public List<string>? Hosts { get; set; }
 
     [JsonPropertyName("DNSConfig")]
@@ -55,7 +55,7 @@ internal sealed record DockerContainerSpec
 
     public List<DockerConfigReference>? Configs { get; set; }
 
-    /// <summary>Gets or sets the isolation on Windows: <c>default</c>, <c>process</c> or <c>hyperv</c>.</summary>
+    /// <summary>Gets or sets the Windows isolation mode: <c>default</c>, <c>process</c> or <c>hyperv</c>.</summary>
     public string Isolation { get; set; } = "";
 
     public Dictionary<string, string>? Sysctls { get; set; }
@@ -69,7 +69,7 @@ internal sealed record DockerContainerSpec
     public long OomScoreAdj { get; set; }
 }
 
-/// <summary>The health check of a container. Durations are in nanoseconds. 0 means the value of the image.</summary>
+/// <summary>A container health check. Durations are in nanoseconds; 0 uses the image's setting.</summary>
 [OmitEmpty]
 internal sealed record DockerHealthConfig
 {
@@ -86,7 +86,7 @@ internal sealed record DockerHealthConfig
     public int Retries { get; set; }
 }
 
-/// <summary>The DNS settings in a container.</summary>
+/// <summary>A container's DNS settings.</summary>
 [OmitEmpty]
 internal sealed record DockerDnsConfig
 {
@@ -97,7 +97,7 @@ internal sealed record DockerDnsConfig
     public List<string>? Options { get; set; }
 }
 
-/// <summary>A kernel limit for one resource of a process.</summary>
+/// <summary>A per-process resource limit (ulimit).</summary>
 internal sealed record DockerUlimit
 {
     public string Name { get; set; } = "";
@@ -148,5 +148,5 @@ internal sealed record DockerFileTarget
     public uint Mode { get; set; }
 }
 
-/// <summary>Marks a config that the runtime uses, not the container.</summary>
+/// <summary>Marks a config as used by the runtime rather than the container.</summary>
 internal sealed record DockerRuntimeTarget;

@@ -10,7 +10,7 @@ using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the addresses, ports and networks of services.</summary>
+/// <summary>Converts service addresses, ports and networks.</summary>
 [Mapper]
 internal static partial class EndpointMapping
 {

@@ -4,7 +4,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>The assigned addresses and ports of a service.</summary>
+/// <summary>The addresses and ports assigned to a service.</summary>
 internal sealed record DockerEndpoint
 {
     public DockerEndpointSpec Spec { get; set; } = new();
@@ -17,7 +17,7 @@ internal sealed record DockerEndpoint
     public List<DockerVirtualIp>? VirtualIps { get; set; }
 }
 
-/// <summary>The requested way to access a service.</summary>
+/// <summary>Specifies how a service is exposed.</summary>
 [OmitEmpty]
 internal sealed record DockerEndpointSpec
 {
@@ -27,7 +27,7 @@ internal sealed record DockerEndpointSpec
     public List<DockerPortConfig>? Ports { get; set; }
 }
 
-/// <summary>A port of a service or task.</summary>
+/// <summary>A service or task port.</summary>
 [OmitEmpty]
 internal sealed record DockerPortConfig
 {
@@ -40,11 +40,11 @@ internal sealed record DockerPortConfig
 
     public uint PublishedPort { get; set; }
 
-    /// <summary>Gets or sets where the port is open: <c>ingress</c> or <c>host</c>.</summary>
+    /// <summary>Gets or sets how the port is published: <c>ingress</c> or <c>host</c>.</summary>
     public string PublishMode { get; set; } = "";
 }
 
-/// <summary>The address of a service in one network.</summary>
+/// <summary>A service's virtual IP address on one network.</summary>
 [OmitEmpty]
 internal sealed record DockerVirtualIp
 {
@@ -54,11 +54,11 @@ internal sealed record DockerVirtualIp
     public string Addr { get; set; } = "";
 }
 
-/// <summary>Requests a connection to a network.</summary>
+/// <summary>Specifies a network to attach to.</summary>
 [OmitEmpty]
 internal sealed record DockerNetworkAttachmentConfig
 {
-    /// <summary>Gets or sets the id of the network. Clients can also send its name.</summary>
+    /// <summary>Gets or sets the network ID. Clients can send the name instead.</summary>
     public string Target { get; set; } = "";
 
     public List<string>? Aliases { get; set; }
@@ -66,7 +66,7 @@ internal sealed record DockerNetworkAttachmentConfig
     public Dictionary<string, string>? DriverOpts { get; set; }
 }
 
-/// <summary>The ports of a task on its node.</summary>
+/// <summary>The ports that a task publishes on its node.</summary>
 internal sealed record DockerPortStatus
 {
     [OmitEmpty]

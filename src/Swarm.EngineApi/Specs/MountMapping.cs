@@ -12,7 +12,7 @@ using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the mounts of containers. Docker loses some options of bind mounts; this API keeps them.</summary>
+/// <summary>Converts container mounts. Unlike Docker, this API preserves all bind mount options.</summary>
 [Mapper]
 [UseStaticMapper(typeof(ValueMapping))]
 internal static partial class MountMapping
@@ -21,7 +21,7 @@ internal static partial class MountMapping
     [MapperIgnoreTarget(nameof(DockerMount.ClusterOptions))]
     public static partial DockerMount ToDocker(Mount? stored);
 
-    /// <exception cref="EngineApiException">A value is unknown. Services cannot mount images.</exception>
+    /// <exception cref="EngineApiException">A value is unknown, or the mount is an image mount, which services don't support.</exception>
     public static partial Mount ToStored(DockerMount sent);
 
     private static string ToText(MountType stored) => EnumText.Write(stored);
@@ -41,7 +41,7 @@ internal static partial class MountMapping
 
     private static partial BindOptions Copy(DockerBindOptions sent);
 
-    // SwarmKit has one text for the options, so Docker stores them as JSON. It stores "null" if there are none.
+    // SwarmKit holds the options in a single string, so Docker encodes them as JSON ("null" if there are none).
     private static string? WriteOptions(List<List<string>>? options) =>
         options is { Count: > 0 } ? Encoding.UTF8.GetString(EngineJson.Write(options, escapesHtml: true).Span).TrimEnd('\n') : "";
 
@@ -53,7 +53,7 @@ internal static partial class MountMapping
         }
         catch (EngineApiException)
         {
-            // Another client wrote a text that Docker cannot read. Docker shows no options then.
+            // Another client stored a value that can't be parsed. Like Docker, report no options.
             return null;
         }
     }

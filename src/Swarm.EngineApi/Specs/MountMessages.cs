@@ -4,7 +4,7 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>A mount in the file system of a container.</summary>
+/// <summary>A container mount.</summary>
 [OmitEmpty]
 internal sealed record DockerMount
 {
@@ -30,7 +30,7 @@ internal sealed record DockerMount
     public DockerClusterOptions? ClusterOptions { get; set; }
 }
 
-/// <summary>Options for a path of the host.</summary>
+/// <summary>Bind mount options.</summary>
 [OmitEmpty]
 internal sealed record DockerBindOptions
 {
@@ -45,7 +45,7 @@ internal sealed record DockerBindOptions
     public bool ReadOnlyForceRecursive { get; set; }
 }
 
-/// <summary>Options for a volume of the node.</summary>
+/// <summary>Options for a node-local volume.</summary>
 [OmitEmpty]
 internal sealed record DockerVolumeOptions
 {
@@ -58,23 +58,23 @@ internal sealed record DockerVolumeOptions
     public DockerDriver? DriverConfig { get; set; }
 }
 
-/// <summary>Options for the files of an image. Services cannot mount images.</summary>
+/// <summary>Image mount options. Services cannot mount images.</summary>
 internal sealed record DockerImageOptions
 {
     [OmitEmpty]
     public string Subpath { get; set; } = "";
 }
 
-/// <summary>Options for a file system in memory.</summary>
+/// <summary>Options for an in-memory (tmpfs) mount.</summary>
 [OmitEmpty]
 internal sealed record DockerTmpfsOptions
 {
     public long SizeBytes { get; set; }
 
-    /// <summary>Gets or sets the file mode as a decimal number: 1016 is 1770.</summary>
+    /// <summary>Gets or sets the file mode as a decimal number: 1016 is octal 1770.</summary>
     public uint Mode { get; set; }
 
-    /// <summary>Gets or sets more options. Each option has one text, or a name and a value.</summary>
+    /// <summary>Gets or sets additional options, each either a flag or a name/value pair.</summary>
     public List<List<string>>? Options { get; set; }
 }
 

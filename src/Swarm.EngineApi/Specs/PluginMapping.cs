@@ -8,18 +8,19 @@ using Swarm.EngineApi.Services.Stored;
 namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>
-/// Converts plugins of the Docker Engine. Only engines with experimental features create such services, but each cluster can contain them.
+/// Converts Docker Engine plugin specs. Only engines with experimental features enabled can create plugin services, but any cluster may
+/// contain them.
 /// </summary>
 [Mapper(AutoUserMappings = false)]
 internal static partial class PluginMapping
 {
-    /// <summary>The name of this runtime, in the store and in the Engine API.</summary>
+    /// <summary>The runtime name used in both the store and the Engine API.</summary>
     public const string Kind = "plugin";
 
-    // Docker writes this text instead of a name of a message, so the methods Pack and Unpack cannot be used.
+    // Docker's type URL isn't based on the message name, so Any.Pack and Any.Unpack can't be used.
     private const string TypeUrl = "types.docker.com/RuntimePlugin";
 
-    /// <summary>Converts a plugin. A payload that cannot be read becomes an empty plugin.</summary>
+    /// <summary>Converts a plugin spec, returning an empty one if the payload can't be parsed.</summary>
     public static DockerPluginSpec ToDocker(GenericRuntimeSpec stored)
     {
         try
@@ -32,7 +33,7 @@ internal static partial class PluginMapping
         }
     }
 
-    /// <summary>Converts a plugin from a client.</summary>
+    /// <summary>Converts a plugin spec sent by a client.</summary>
     public static GenericRuntimeSpec ToStored(DockerPluginSpec sent) =>
         new()
         {

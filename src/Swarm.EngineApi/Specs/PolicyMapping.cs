@@ -10,7 +10,7 @@ using UpdateOrder = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the settings for restarts, placement and updates.</summary>
+/// <summary>Converts restart, placement and update settings.</summary>
 [Mapper]
 [UseStaticMapper(typeof(ValueMapping))]
 internal static partial class PolicyMapping
@@ -23,7 +23,7 @@ internal static partial class PolicyMapping
     /// <exception cref="EngineApiException">The condition is unknown.</exception>
     public static partial RestartPolicy? ToStored(DockerRestartPolicy? sent);
 
-    /// <summary>Converts the rules for the placement.</summary>
+    /// <summary>Converts stored placement rules.</summary>
     public static DockerPlacement? ToDocker(Placement? stored) =>
         stored is null
             ? null
@@ -43,7 +43,7 @@ internal static partial class PolicyMapping
                 Platforms = [.. stored.Platforms.Select(static p => new DockerPlatform { Architecture = p.Architecture, Os = p.Os })],
             };
 
-    /// <summary>Converts the rules for the placement from a client.</summary>
+    /// <summary>Converts placement rules sent by a client.</summary>
     public static Placement? ToStored(DockerPlacement? sent) =>
         sent is null
             ? null

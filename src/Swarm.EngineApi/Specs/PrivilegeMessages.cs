@@ -4,7 +4,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Additional or removed privileges of a container.</summary>
+/// <summary>A container's security settings.</summary>
 internal sealed record DockerPrivileges
 {
     public DockerCredentialSpec? CredentialSpec { get; set; }
@@ -21,7 +21,7 @@ internal sealed record DockerPrivileges
     public bool NoNewPrivileges { get; set; }
 }
 
-/// <summary>The credentials of a managed service account, on Windows. One property is set.</summary>
+/// <summary>The credentials of a Windows managed service account. Exactly one property is set.</summary>
 internal sealed record DockerCredentialSpec
 {
     public string Config { get; set; } = "";
@@ -45,21 +45,21 @@ internal sealed record DockerSelinuxContext
     public string Level { get; set; } = "";
 }
 
-/// <summary>The filter for system calls.</summary>
+/// <summary>The seccomp system call filter.</summary>
 [OmitEmpty]
 internal sealed record DockerSeccomp
 {
-    /// <summary>Gets or sets the type of filter: <c>default</c>, <c>unconfined</c> or <c>custom</c>.</summary>
+    /// <summary>Gets or sets the seccomp mode: <c>default</c>, <c>unconfined</c> or <c>custom</c>.</summary>
     public string Mode { get; set; } = "";
 
-    /// <summary>Gets or sets the profile for the type <c>custom</c>. The JSON text contains it in Base64.</summary>
+    /// <summary>Gets or sets the profile used in <c>custom</c> mode, serialized as Base64.</summary>
     public byte[]? Profile { get; set; }
 }
 
 /// <summary>The AppArmor profile.</summary>
 internal sealed record DockerAppArmor
 {
-    /// <summary>Gets or sets the type of profile: <c>default</c> or <c>disabled</c>.</summary>
+    /// <summary>Gets or sets the AppArmor mode: <c>default</c> or <c>disabled</c>.</summary>
     [OmitEmpty]
     public string Mode { get; set; } = "";
 }

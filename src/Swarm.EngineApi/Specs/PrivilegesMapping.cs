@@ -10,7 +10,7 @@ using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the privileges of containers.</summary>
+/// <summary>Converts container privileges.</summary>
 [Mapper]
 [UseStaticMapper(typeof(ValueMapping))]
 internal static partial class PrivilegesMapping

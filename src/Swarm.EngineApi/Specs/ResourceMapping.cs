@@ -3,10 +3,10 @@ using Swarm.Api;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the resources of nodes and tasks.</summary>
+/// <summary>Converts node and task resources.</summary>
 internal static class ResourceMapping
 {
-    /// <summary>Converts the resources that a task needs. In the store, the limit for processes is a part of the container.</summary>
+    /// <summary>Converts a task's resource requirements. The process limit is stored in the container spec.</summary>
     public static DockerResourceRequirements? ToDocker(TaskSpec task)
     {
         ResourceRequirements? stored = task.Resources;
@@ -28,7 +28,7 @@ internal static class ResourceMapping
             };
     }
 
-    /// <summary>Converts the resources of a node, or the reservations of a task.</summary>
+    /// <summary>Converts node resources or task reservations.</summary>
     public static DockerResources ToDocker(Resources stored) =>
         new()
         {
@@ -41,7 +41,7 @@ internal static class ResourceMapping
     public static List<DockerGenericResource> ToDocker(IEnumerable<GenericResource> stored) =>
         [.. stored.Select(ToDocker).OfType<DockerGenericResource>()];
 
-    /// <summary>Converts the resources that a task needs from a client.</summary>
+    /// <summary>Converts resource requirements sent by a client.</summary>
     public static ResourceRequirements? ToStored(DockerResourceRequirements? sent) =>
         sent is null
             ? null

@@ -13,7 +13,7 @@ internal sealed record DockerResourceRequirements
     public DockerResources? Reservations { get; set; }
 }
 
-/// <summary>The maximum use of resources.</summary>
+/// <summary>A task's resource limits.</summary>
 [OmitEmpty]
 internal sealed record DockerLimit
 {
@@ -26,7 +26,7 @@ internal sealed record DockerLimit
     public long Pids { get; set; }
 }
 
-/// <summary>Amounts of resources, of a node or for a task.</summary>
+/// <summary>The resources provided by a node or reserved by a task.</summary>
 [OmitEmpty]
 internal sealed record DockerResources
 {
@@ -38,7 +38,7 @@ internal sealed record DockerResources
     public List<DockerGenericResource>? GenericResources { get; set; }
 }
 
-/// <summary>A resource other than CPU and memory. One property is set.</summary>
+/// <summary>A resource other than CPU or memory. Exactly one property is set.</summary>
 [OmitEmpty]
 internal sealed record DockerGenericResource
 {
@@ -47,7 +47,7 @@ internal sealed record DockerGenericResource
     public DockerDiscreteResource? DiscreteResourceSpec { get; set; }
 }
 
-/// <summary>One named item of a resource.</summary>
+/// <summary>A named instance of a resource.</summary>
 [OmitEmpty]
 internal sealed record DockerNamedResource
 {
@@ -56,7 +56,7 @@ internal sealed record DockerNamedResource
     public string Value { get; set; } = "";
 }
 
-/// <summary>A number of equal items of a resource.</summary>
+/// <summary>A count of interchangeable resource units.</summary>
 [OmitEmpty]
 internal sealed record DockerDiscreteResource
 {

@@ -8,7 +8,7 @@ using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the specs of services.</summary>
+/// <summary>Converts service specs.</summary>
 internal static class ServiceSpecMapping
 {
     /// <summary>Converts a stored spec.</summary>
@@ -27,17 +27,17 @@ internal static class ServiceSpecMapping
             EndpointSpec = stored.Endpoint is { } endpoint ? EndpointMapping.ToDocker(endpoint) : null,
         };
 
-    /// <summary>Converts the spec of a request.</summary>
+    /// <summary>Converts a spec sent by a client.</summary>
     /// <param name="sent">
-    /// The spec from the client. First replace the names of its networks by ids. Otherwise an unchanged service gets new tasks.
+    /// The client's spec. Resolve its network names to IDs first, or an unchanged service will have its tasks replaced.
     /// </param>
-    /// <param name="version">The version of the API that the client uses. Fields that this version does not have are ignored.</param>
+    /// <param name="version">The client's API version. Fields that it does not support are ignored.</param>
     /// <param name="stored">
-    /// The current spec, for an update. The result keeps everything that the Engine API does not have, for example the credentials of the
-    /// registry. Parts that the client has not changed are equal to the stored parts, so no task is replaced without need.
+    /// The current spec, when updating. Settings that the Engine API doesn't expose, such as registry credentials, are carried over.
+    /// Unchanged parts stay identical to the stored ones, so tasks aren't replaced unnecessarily.
     /// </param>
-    /// <returns>A new message. The caller can change it. Without a name in the request, it has a random name.</returns>
-    /// <exception cref="EngineApiException">The spec is not valid. The text is Docker's text.</exception>
+    /// <returns>A new spec that the caller may modify. It gets a random name if the request has none.</returns>
+    /// <exception cref="EngineApiException">The spec is invalid. The error message matches Docker's.</exception>
     public static ServiceSpec ToSpec(DockerServiceSpec sent, Version version, ServiceSpec? stored = null)
     {
         VersionLimits.Apply(sent, version);
@@ -65,7 +65,7 @@ internal static class ServiceSpecMapping
         return stored is null ? spec : StoredParts.Keep(spec, stored);
     }
 
-    // Managers set this label for each change. Tools that compare labels would find a difference each time.
+    // Hide the trace label: managers rewrite it on every update, so tools that compare labels would always see drift.
     private static Dictionary<string, string> GetLabels(Annotations? annotations)
     {
         Dictionary<string, string> labels = ObjectMapping.CopyMap(annotations?.Labels);
@@ -117,7 +117,7 @@ internal static class ServiceSpecMapping
         }
     }
 
-    // Docker creates plugins only in engines with experimental features. This API reports that it has none.
+    // Docker creates plugin services only when experimental features are enabled, and this API reports them as disabled.
     private static void RequireGlobal(ServiceSpec spec, DockerServiceMode mode, bool isNew)
     {
         if (mode.Replicated is not null)
@@ -134,10 +134,10 @@ internal static class ServiceSpecMapping
     }
 }
 
-/// <summary>Creates names for services that a client creates without a name, as in <c>docker service create nginx</c>.</summary>
+/// <summary>Generates names for unnamed services, as in <c>docker service create nginx</c>.</summary>
 internal static class RandomName
 {
-    // The number keeps two services from getting the same name.
+    // The numeric suffix makes name collisions unlikely.
     private const int Numbers = 10_000;
 
     private static readonly string[] Adjectives =

@@ -11,7 +11,7 @@ internal sealed record DockerServiceSpec
 
     public Dictionary<string, string>? Labels { get; set; }
 
-    // The properties without a question mark are also never null after a client has sent null.
+    // These setters keep the properties non-null even if a client sends null.
     public DockerTaskSpec TaskTemplate
     {
         get;
@@ -30,7 +30,7 @@ internal sealed record DockerServiceSpec
     [OmitEmpty]
     public DockerUpdateConfig? RollbackConfig { get; set; }
 
-    /// <summary>Gets or sets the networks in the old place. New clients use the networks of the task.</summary>
+    /// <summary>Gets or sets the legacy service-level networks. Newer clients set networks on the task spec.</summary>
     [OmitEmpty]
     public List<DockerNetworkAttachmentConfig>? Networks { get; set; }
 
@@ -38,7 +38,7 @@ internal sealed record DockerServiceSpec
     public DockerEndpointSpec? EndpointSpec { get; set; }
 }
 
-/// <summary>The mode of a service. At most one property is set. Without a mode, the service has one replica.</summary>
+/// <summary>The service mode. At most one property is set; the default is a single replica.</summary>
 [OmitEmpty]
 internal sealed record DockerServiceMode
 {
@@ -58,10 +58,10 @@ internal sealed record DockerReplicatedService
     public ulong? Replicas { get; set; }
 }
 
-/// <summary>Runs one task on each suitable node.</summary>
+/// <summary>Runs one task on every eligible node.</summary>
 internal sealed record DockerGlobalService;
 
-/// <summary>Runs tasks until a number of them has completed.</summary>
+/// <summary>Runs tasks until a given number have completed.</summary>
 [OmitEmpty]
 internal sealed record DockerReplicatedJob
 {
@@ -70,7 +70,7 @@ internal sealed record DockerReplicatedJob
     public ulong? TotalCompletions { get; set; }
 }
 
-/// <summary>Runs one task to its completion on each suitable node.</summary>
+/// <summary>Runs one task to completion on every eligible node.</summary>
 internal sealed record DockerGlobalJob;
 
 /// <summary>The settings for updates or rollbacks. Durations are in nanoseconds.</summary>

@@ -7,17 +7,17 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Keeps the parts of a stored spec that a client did not change, or cannot see.</summary>
+/// <summary>Preserves the parts of a stored spec that a client didn't change or can't see.</summary>
 /// <remarks>
-/// Two different messages can have the same form in the Engine API. For example, Docker stores a duration of 0 where this project stores
-/// none. A task is replaced if its spec is different. So a part without a visible change must stay exactly as it is stored.
+/// Different stored messages can look identical in the Engine API. For example, Docker stores a zero duration where this project leaves it
+/// unset. Because any spec difference causes tasks to be replaced, parts with no visible change must stay exactly as stored.
 /// </remarks>
 internal static class StoredParts
 {
-    /// <summary>Adds the stored parts to the spec of an update.</summary>
-    /// <param name="sent">The converted spec from the client. This method changes it.</param>
+    /// <summary>Merges the stored parts into an updated spec.</summary>
+    /// <param name="sent">The client's converted spec, which is modified in place.</param>
     /// <param name="stored">The current spec.</param>
-    /// <returns>The spec with the stored parts. It shares no messages with <paramref name="stored"/>.</returns>
+    /// <returns>The merged spec, which shares no message instances with <paramref name="stored"/>.</returns>
     public static ServiceSpec Keep(ServiceSpec sent, ServiceSpec stored)
     {
         sent.Annotations.Indices.Add(stored.Annotations?.Indices.Clone() ?? []);
@@ -31,7 +31,7 @@ internal static class StoredParts
         return sent;
     }
 
-    /// <summary>Gets whether two messages have the same form in the Engine API.</summary>
+    /// <summary>Determines whether two messages serialize to the same Engine API JSON.</summary>
     public static bool AreEqual<T>(T left, T right) => EngineJson.Write(left).Span.SequenceEqual(EngineJson.Write(right).Span);
 
     private static TaskSpec Keep(TaskSpec sent, TaskSpec stored)
@@ -62,7 +62,7 @@ internal static class StoredParts
     {
         UpdateConfig? chosen = Choose(sent, stored, PolicyMapping.ToDocker);
 
-        // Without a time, tasks are monitored for five seconds. With a time of 0, they are not monitored. Clients see no difference.
+        // An unset monitor period means five seconds, while zero disables monitoring. Clients can't tell the two apart.
         if (chosen is { Monitor: null } && stored?.Monitor is { Seconds: 0, Nanos: 0 })
         {
             chosen.Monitor = new Duration();
@@ -75,7 +75,7 @@ internal static class StoredParts
         where TStored : class, IDeepCloneable<TStored> =>
         sent is not null && stored is not null && AreEqual(toDocker(sent), toDocker(stored)) ? stored.Clone() : sent;
 
-    // The Engine API does not have the requested addresses.
+    // The Engine API doesn't expose requested addresses.
     private static void KeepAddresses(RepeatedField<NetworkAttachmentConfig> sent, RepeatedField<NetworkAttachmentConfig> stored)
     {
         if (AreEqual(EndpointMapping.ToDocker(sent), EndpointMapping.ToDocker(stored)))

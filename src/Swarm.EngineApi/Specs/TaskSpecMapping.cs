@@ -6,27 +6,28 @@ using RuntimeCase = Swarm.Api.TaskSpec.RuntimeOneofCase;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Converts the specs of tasks.</summary>
+/// <summary>Converts task specs.</summary>
 /// <remarks>
-/// The Engine API only knows containers and plugins. Other work, for example a process, is shown as a container whose image is the kind of
-/// the work, because clients need a container. Clients can change all settings of such a service, but not the work itself.
+/// The Engine API supports only containers and plugins. Because clients expect a container, other workloads, such as processes, are
+/// presented as a container whose image is the workload kind. Clients can change everything about such a service except the workload
+/// itself.
 /// </remarks>
 internal static class TaskSpecMapping
 {
     private const string ContainerRuntime = "container";
     private const string AttachmentRuntime = "attachment";
 
-    /// <summary>Converts the spec of a task.</summary>
+    /// <summary>Converts an individual task's spec.</summary>
     public static DockerTaskSpec ToDockerTask(TaskSpec stored)
     {
         DockerTaskSpec spec = ToDockerTemplate(stored);
 
-        // Docker names these two runtimes only in services.
+        // Docker reports these two runtimes on services but not on tasks.
         spec.Runtime = spec.Runtime is ContainerRuntime or PluginMapping.Kind ? "" : spec.Runtime;
         return spec;
     }
 
-    /// <summary>Converts the task spec of a service.</summary>
+    /// <summary>Converts a service's task template.</summary>
     public static DockerTaskSpec ToDockerTemplate(TaskSpec stored) =>
         new()
         {
@@ -53,7 +54,7 @@ internal static class TaskSpecMapping
             },
         };
 
-    /// <summary>Converts the task spec of a service from a client.</summary>
+    /// <summary>Converts a task template sent by a client.</summary>
     /// <exception cref="EngineApiException">The spec is not valid.</exception>
     public static TaskSpec ToStored(DockerTaskSpec sent, TaskSpec? stored)
     {

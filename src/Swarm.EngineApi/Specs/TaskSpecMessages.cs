@@ -5,7 +5,7 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>The work of a task, and the nodes where it can run.</summary>
+/// <summary>Describes what a task runs and where it can run.</summary>
 internal sealed record DockerTaskSpec
 {
     [OmitEmpty]
@@ -34,19 +34,21 @@ internal sealed record DockerTaskSpec
 
     public ulong ForceUpdate { get; set; }
 
-    /// <summary>Gets or sets the kind of work: <c>container</c>, <c>plugin</c>, <c>attachment</c>, or a kind of this project.</summary>
+    /// <summary>
+    /// Gets or sets the runtime: <c>container</c>, <c>plugin</c>, <c>attachment</c>, or one of this project's workload kinds.
+    /// </summary>
     [OmitEmpty]
     public string Runtime { get; set; } = "";
 }
 
-/// <summary>A container from outside the cluster that is connected to a network.</summary>
+/// <summary>Identifies a standalone container attached to a cluster network.</summary>
 internal sealed record DockerNetworkAttachmentSpec
 {
     [JsonPropertyName("ContainerID")]
     public string ContainerId { get; set; } = "";
 }
 
-/// <summary>A plugin of the Docker Engine, which a service installs on each node.</summary>
+/// <summary>A Docker Engine plugin that a service installs on every node.</summary>
 [OmitEmpty]
 internal sealed record DockerPluginSpec
 {
@@ -80,7 +82,7 @@ internal sealed record DockerPluginPrivilege
     public List<string>? Value { get; set; }
 }
 
-/// <summary>The restart of a task that has ended. Durations are in nanoseconds.</summary>
+/// <summary>The policy for restarting tasks that have exited. Durations are in nanoseconds.</summary>
 [OmitEmpty]
 internal sealed record DockerRestartPolicy
 {
@@ -94,7 +96,7 @@ internal sealed record DockerRestartPolicy
     public long? Window { get; set; }
 }
 
-/// <summary>The rules for the placement of tasks.</summary>
+/// <summary>Task placement rules.</summary>
 [OmitEmpty]
 internal sealed record DockerPlacement
 {
@@ -107,7 +109,7 @@ internal sealed record DockerPlacement
     public List<DockerPlatform>? Platforms { get; set; }
 }
 
-/// <summary>A preference for the placement of tasks.</summary>
+/// <summary>A task placement preference.</summary>
 internal sealed record DockerPlacementPreference
 {
     public DockerSpreadOver? Spread { get; set; }

@@ -3,12 +3,12 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Services.Specs;
 
-/// <summary>Removes the fields that the version of a client does not have, as Docker does.</summary>
+/// <summary>Clears the fields that a client's API version doesn't support, as Docker does.</summary>
 internal static class VersionLimits
 {
-    /// <summary>Removes fields.</summary>
-    /// <param name="spec">The spec from the client. This method changes it.</param>
-    /// <param name="version">The version that the client uses.</param>
+    /// <summary>Clears unsupported fields from a service spec.</summary>
+    /// <param name="spec">The client's spec, which is modified in place.</param>
+    /// <param name="version">The client's API version.</param>
     public static void Apply(DockerServiceSpec spec, Version version)
     {
         DockerTaskSpec task = spec.TaskTemplate;

@@ -5,13 +5,13 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone;
 
-/// <summary>Reads requests for several engines.</summary>
+/// <summary>Helpers for parsing requests to a standalone cluster.</summary>
 internal static class StandaloneRequests
 {
-    /// <summary>The pattern for the rest of a path. References to objects can contain slashes, as in <c>node-1/web</c>.</summary>
+    /// <summary>A catch-all route pattern, needed because object references such as <c>node-1/web</c> contain slashes.</summary>
     public const string AnyPath = "{**path}";
 
-    /// <summary>Splits the rest of a path into the reference to an object and the action, as in <c>node-1/web/logs</c>.</summary>
+    /// <summary>Splits a catch-all path such as <c>node-1/web/logs</c> into an object reference and an action.</summary>
     public static (string Reference, string Action) SplitPath(this EngineRequest request)
     {
         const string WebSocket = "/attach/ws";
@@ -20,12 +20,12 @@ internal static class StandaloneRequests
         return end < 0 ? (path, "") : (path[..end], path[(end + 1)..]);
     }
 
-    /// <summary>Gets the rest of a path that contains only the reference to an object.</summary>
+    /// <summary>Gets the entire catch-all path as an object reference.</summary>
     public static string GetReference(this EngineRequest request) =>
         request.Path("path").Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Splits a reference such as <c>node-1/web</c> into the name of the engine and the name of the object.</summary>
-    /// <returns>The name of the engine is empty if the reference contains none.</returns>
+    /// <summary>Splits a reference such as <c>node-1/web</c> into engine and object names.</summary>
+    /// <returns>The two names. The engine name is empty for an unqualified reference.</returns>
     public static (string Engine, string Name) SplitReference(string reference)
     {
         int end = reference.IndexOf('/', StringComparison.Ordinal);

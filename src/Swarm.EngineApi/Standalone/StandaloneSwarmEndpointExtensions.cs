@@ -9,16 +9,16 @@ using Swarm.EngineApi.Standalone.Systems;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds the endpoints of several Docker Engines to a web application.</summary>
+/// <summary>Extension methods for mapping endpoints that expose multiple Docker Engines as one.</summary>
 public static class StandaloneSwarmEndpointExtensions
 {
     /// <summary>
-    /// Adds the endpoints of Docker's Engine API for several engines that look like one. They accept all paths for which the application
-    /// has no other endpoint. Each client can run any program as root on all engines, so allow only clients that may do this.
+    /// Maps Docker Engine API endpoints that expose multiple engines as one. They handle every path that no other endpoint matches. Any
+    /// client can run arbitrary code as root on every engine, so restrict access to trusted clients.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
-    /// <returns>Adds conventions to all endpoints of the API, for example <c>RequireAuthorization()</c>.</returns>
-    /// <exception cref="InvalidOperationException">The call of <c>services.AddStandaloneSwarm()</c> is missing.</exception>
+    /// <returns>A builder for applying conventions, such as <c>RequireAuthorization()</c>, to all of the API's endpoints.</returns>
+    /// <exception cref="InvalidOperationException"><c>services.AddStandaloneSwarm()</c> was not called.</exception>
     public static IEndpointConventionBuilder MapStandaloneSwarm(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);

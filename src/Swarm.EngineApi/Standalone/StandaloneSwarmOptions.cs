@@ -3,42 +3,40 @@ using Swarm.Scheduler;
 
 namespace Swarm.EngineApi;
 
-/// <summary>Options for several Docker Engines that look like one. Do not change them after the start of the host.</summary>
+/// <summary>Options for exposing multiple Docker Engines as one. Do not modify them after the host has started.</summary>
 public sealed class StandaloneSwarmOptions
 {
     /// <summary>Gets the addresses of the engines, for example <c>tcp://node1:2375</c> or <c>unix:///var/run/docker.sock</c>.</summary>
-    /// <value>At least one. Each engine must have its own host name.</value>
+    /// <value>At least one address is required. Each engine must have a unique host name.</value>
     public IList<Uri> Engines { get; } = [];
 
-    /// <summary>
-    /// Gets or sets the directory with the certificates for engines that use TLS: <c>ca.pem</c>, <c>cert.pem</c> and <c>key.pem</c>.
-    /// </summary>
-    /// <value>Default null: TLS is used only if the variable <c>DOCKER_TLS_VERIFY</c> is set.</value>
+    /// <summary>Gets or sets the directory containing <c>ca.pem</c>, <c>cert.pem</c> and <c>key.pem</c> for engines that use TLS.</summary>
+    /// <value>The default is null, in which case TLS is used only if the <c>DOCKER_TLS_VERIFY</c> environment variable is set.</value>
     public string? CertificateDirectory { get; set; }
 
-    /// <summary>Gets or sets how the engine of a new container is selected.</summary>
-    /// <value>Default: <see cref="PlacementStrategy.Spread"/>.</value>
+    /// <summary>Gets or sets the strategy for choosing an engine for each new container.</summary>
+    /// <value>The default is <see cref="PlacementStrategy.Spread"/>.</value>
     public PlacementStrategy Strategy { get; set; }
 
-    /// <summary>Gets or sets the placement plugins. They are the same as for services.</summary>
+    /// <summary>Gets or sets the placement plugins. The same plugins work for containers and services.</summary>
     public PlacementOptions Placement { get; set; } = new();
 
-    /// <summary>Gets or sets the time between two checks of an engine.</summary>
-    /// <value>More than zero. Default: 10 seconds.</value>
+    /// <summary>Gets or sets the interval between engine health checks.</summary>
+    /// <value>Must be positive. The default is 10 seconds.</value>
     public TimeSpan CheckInterval { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Gets or sets the maximum time until an engine responds to a check or a list request.</summary>
-    /// <value>More than zero. Default: 10 seconds.</value>
+    /// <summary>Gets or sets how long to wait for an engine to answer a health check or list request.</summary>
+    /// <value>Must be positive. The default is 10 seconds.</value>
     public TimeSpan ResponseTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets or sets the time before a new attempt to connect to an engine that is gone. It doubles with each attempt, up to
+    /// Gets or sets the initial delay before reconnecting to an unreachable engine. The delay doubles with each attempt, up to
     /// <see cref="CheckInterval"/>.
     /// </summary>
-    /// <value>More than zero. Default: 2 seconds.</value>
+    /// <value>Must be positive. The default is 2 seconds.</value>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Finds the first error in the options. Null if there is none.</summary>
+    /// <summary>Returns the first validation error, or null if the options are valid.</summary>
     internal string? FindError()
     {
         if (Engines.Count == 0)

@@ -7,15 +7,15 @@ using Swarm.EngineApi.Standalone.Objects;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds several Docker Engines to an application, so that they look like one.</summary>
+/// <summary>Extension methods for registering the services that expose multiple Docker Engines as one.</summary>
 public static class StandaloneSwarmServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds the services for several Docker Engines without Swarm mode, as the first Docker Swarm did. Also call
-    /// <c>app.MapStandaloneSwarm()</c>. The engines need no other software, and the application needs no node.
+    /// Adds the services that cluster Docker Engines without Swarm mode, like Classic Swarm. Call <c>app.MapStandaloneSwarm()</c> to map
+    /// the endpoints. The engines need no additional software, and the application doesn't have to be a cluster node.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="configure">Sets the options. At least one engine is required.</param>
+    /// <param name="services">The service collection.</param>
+    /// <param name="configure">A delegate that configures the options. At least one engine is required.</param>
     public static IServiceCollection AddStandaloneSwarm(this IServiceCollection services, Action<StandaloneSwarmOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(services);

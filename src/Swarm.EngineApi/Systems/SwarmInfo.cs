@@ -12,8 +12,8 @@ using Swarm.Store;
 namespace Swarm.EngineApi.Systems;
 
 /// <summary>
-/// Describes the relation between this node and its cluster, for <c>GET /info</c>. Clients request it often, and also while the managers
-/// have no majority. So it uses only what this node knows, and never waits.
+/// Describes this node's cluster membership for <c>GET /info</c>. Clients call it frequently, even when quorum is lost, so it uses only
+/// local state and never blocks.
 /// </summary>
 internal static class SwarmInfo
 {
@@ -65,7 +65,8 @@ internal static class SwarmInfo
         info.Cluster = state.All<Cluster>().FirstOrDefault() is { } cluster ? ClusterMapping.ToDocker(cluster, hasTokens: false) : null;
     }
 
-    // A worker does not know how the managers see it. The kernel selects the same address for each connection to them. This sends nothing.
+    // A worker doesn't know which address the managers see, so ask the kernel which source address it would use. Connecting a UDP socket
+    // sends no packets.
     private static string FindLocalAddress(string manager)
     {
         if (!IPEndPoint.TryParse(manager, out IPEndPoint? remote))

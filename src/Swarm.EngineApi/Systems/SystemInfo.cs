@@ -14,8 +14,8 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Systems;
 
 /// <summary>
-/// Creates the response to <c>GET /info</c>: the response of the Docker Engine, but with the state of this node in its cluster. All other
-/// values stay as they are, also values that this package does not know.
+/// Builds the <c>GET /info</c> response by adding this node's cluster state to the Docker Engine's response. All other fields, including
+/// unknown ones, pass through unchanged.
 /// </summary>
 internal static class SystemInfo
 {
@@ -24,10 +24,10 @@ internal static class SystemInfo
         + "networks of this swarm. Run 'docker --host ADDRESS swarm leave' with the address of the engine.";
 
     /// <summary>Creates the response.</summary>
-    /// <param name="engine">The response of the engine. Null if there is none.</param>
-    /// <param name="swarm">The state of this node in its cluster.</param>
-    /// <param name="problem">The reason why the engine has not responded. Null if it has.</param>
-    /// <returns>The JSON text.</returns>
+    /// <param name="engine">The engine's response, or null if there is none.</param>
+    /// <param name="swarm">This node's cluster state.</param>
+    /// <param name="problem">The reason the engine didn't respond, or null if it did.</param>
+    /// <returns>The response body.</returns>
     public static JsonObject Create(JsonElement? engine, DockerSwarmInfo swarm, string? problem)
     {
         List<string> warnings = [];
@@ -63,7 +63,7 @@ internal static class SystemInfo
         && swarm.TryGetProperty("LocalNodeState", out JsonElement state)
         && state.GetString() is not (null or "" or "inactive");
 
-    // The response on a machine without an engine. Clients expect that all these values exist.
+    // The fallback for machines without an engine. Clients expect all of these fields to be present.
     private static JsonElement DescribeMachine(string nodeId) =>
         JsonElement.Parse(
             $$"""

@@ -5,7 +5,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Systems;
 
-/// <summary>The versions of the server.</summary>
+/// <summary>The server's version information.</summary>
 internal sealed record DockerVersion
 {
     public DockerPlatformName Platform { get; set; } = new();
@@ -39,13 +39,13 @@ internal sealed record DockerVersion
     public string BuildTime { get; set; } = "";
 }
 
-/// <summary>The name of the product that the server belongs to.</summary>
+/// <summary>The server's product name.</summary>
 internal sealed record DockerPlatformName
 {
     public string Name { get; set; } = "";
 }
 
-/// <summary>A part of the server that has its own version.</summary>
+/// <summary>A separately versioned server component.</summary>
 internal sealed record DockerComponent
 {
     public string Name { get; set; } = "";

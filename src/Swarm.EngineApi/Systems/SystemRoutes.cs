@@ -15,10 +15,7 @@ using Swarm.EngineApi.Volumes;
 
 namespace Swarm.EngineApi.Systems;
 
-/// <summary>
-/// The routes that describe this node: its state, its versions and its disk usage. The responses of the engine get the state of the
-/// cluster, too.
-/// </summary>
+/// <summary>Handles the routes for this node's status, version and disk usage, adding cluster state to the engine's responses.</summary>
 internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
 {
     public static void Map(RouteGroup<SystemRoutes> routes)
@@ -36,7 +33,7 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
         return EngineEndpoint.WritePingAsync(request, NodeStates.GetStateAndRole(cluster.Node.Status));
     }
 
-    // Without the engine, the response still describes the cluster.
+    // Describes the cluster even if the engine is unavailable.
     private async Task GetInfoAsync(EngineRequest request)
     {
         using JsonDocument? found = await engine.GetAsync("/info", request.Version, request.Aborted);
@@ -53,7 +50,7 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
         await request.WriteAsync(SystemVersion.Create(AsObject(found)));
     }
 
-    // The engine does not know the volumes of the cluster.
+    // Adds the cluster volumes, which the engine doesn't know about.
     private async Task GetDiskUsageAsync(EngineRequest request)
     {
         List<JsonElement> volumes = GetVolumes(request);
@@ -71,7 +68,7 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
 
         try
         {
-            // The engine also responds with the reason if it cannot measure its disk usage.
+            // If the engine can't measure its disk usage, forwarding passes its error to the client.
             await engine.ForwardAsync(request);
         }
         catch (EngineApiException e) when (e.Status == StatusCodes.Status503ServiceUnavailable && !engine.Exists)
@@ -102,15 +99,15 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
 }
 
 /// <summary>
-/// Creates the response to <c>GET /version</c>: the versions of the Docker Engine and of this software. Clients select the version of the
-/// API with it. So it contains the versions of this API, not of the engine's API.
+/// Builds the <c>GET /version</c> response from the Docker Engine's version and ours. Clients use it for API version negotiation, so it
+/// reports this API's supported range rather than the engine's.
 /// </summary>
 internal static class SystemVersion
 {
     private const string EngineComponent = "Engine";
 
     /// <summary>Creates the response.</summary>
-    /// <param name="engine">The response of the engine. Null if there is none.</param>
+    /// <param name="engine">The engine's response, or null if there is none.</param>
     public static DockerVersion Create(JsonElement? engine)
     {
         DockerVersion version = engine is { } found

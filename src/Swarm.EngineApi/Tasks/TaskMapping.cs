@@ -11,12 +11,14 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Tasks;
 
-/// <summary>Converts tasks for responses of the Engine API. Thread-safe.</summary>
+/// <summary>Converts tasks to Engine API messages. This class is thread-safe.</summary>
 internal static class TaskMapping
 {
     /// <summary>Converts a task.</summary>
     /// <param name="task">The stored task.</param>
-    /// <param name="slot">The tasks of its slot. They show why the previous task failed. Empty: only the reason of the task itself.</param>
+    /// <param name="slot">
+    /// The tasks in the same slot, used to explain why the previous task failed. If empty, only this task's error is reported.
+    /// </param>
     public static DockerTask ToDocker(ClusterTask task, params IEnumerable<ClusterTask> slot) =>
         new DockerTask
         {
@@ -52,7 +54,8 @@ internal static class TaskMapping
             PortStatus = EndpointMapping.ToDocker(status.PortStatus ?? new PortStatus()),
         };
 
-    // The docker command shows no other text of a task. Tools compare Docker's words for an unhealthy container.
+    // The error is the only task message that the Docker CLI shows. For unhealthy containers, keep Docker's wording because tools match on
+    // it.
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string reason = TaskReasons.Of(task);
@@ -88,10 +91,10 @@ internal static class TaskMapping
         };
 }
 
-/// <summary>Converts the networks that tasks are connected to.</summary>
+/// <summary>Converts task network attachments.</summary>
 internal static class AttachmentMapping
 {
-    /// <summary>Converts the connection of a task to a network.</summary>
+    /// <summary>Converts a network attachment.</summary>
     public static DockerNetworkAttachment ToDocker(NetworkAttachment stored) =>
         new() { Network = ToDocker(stored.Network ?? new Network()), Addresses = [.. stored.Addresses] };
 

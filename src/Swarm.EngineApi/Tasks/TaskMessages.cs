@@ -6,7 +6,7 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Tasks;
 
-/// <summary>A task, as clients read it.</summary>
+/// <summary>A task as returned to clients.</summary>
 internal sealed record DockerTask : DockerObject
 {
     [OmitEmpty]
@@ -38,11 +38,11 @@ internal sealed record DockerTask : DockerObject
     [OmitEmpty]
     public List<DockerGenericResource>? GenericResources { get; set; }
 
-    /// <summary>Gets or sets the run of the batch job. Tasks of other services have none.</summary>
+    /// <summary>Gets or sets the batch job iteration, or null if the task is not part of a batch job.</summary>
     [OmitEmpty]
     public DockerObjectVersion? JobIteration { get; set; }
 
-    /// <summary>Gets or sets the cluster volumes. Null if there are none, not an empty list.</summary>
+    /// <summary>Gets or sets the cluster volumes, or null (never an empty list) if there are none.</summary>
     public List<DockerVolumeAttachment>? Volumes { get; set; }
 }
 
@@ -66,7 +66,7 @@ internal sealed record DockerTaskStatus
     public DockerPortStatus PortStatus { get; set; } = new();
 }
 
-/// <summary>The container of a task.</summary>
+/// <summary>The status of a task's container.</summary>
 internal sealed record DockerContainerStatus
 {
     [JsonPropertyName("ContainerID")]
@@ -78,7 +78,7 @@ internal sealed record DockerContainerStatus
     public int ExitCode { get; set; }
 }
 
-/// <summary>The cluster volume that was selected for a mount of a task.</summary>
+/// <summary>The cluster volume assigned to one of a task's mounts.</summary>
 [OmitEmpty]
 internal sealed record DockerVolumeAttachment
 {
@@ -90,7 +90,7 @@ internal sealed record DockerVolumeAttachment
     public string Target { get; set; } = "";
 }
 
-/// <summary>The connection of a task to a network.</summary>
+/// <summary>A task's attachment to a network.</summary>
 internal sealed record DockerNetworkAttachment
 {
     public DockerAttachedNetwork Network { get; set; } = new();
@@ -99,7 +99,7 @@ internal sealed record DockerNetworkAttachment
     public List<string>? Addresses { get; set; }
 }
 
-/// <summary>A network, in the form that only tasks contain.</summary>
+/// <summary>A network as embedded in a task.</summary>
 internal sealed record DockerAttachedNetwork : DockerObject
 {
     public DockerAttachedNetworkSpec Spec { get; set; } = new();
@@ -111,7 +111,7 @@ internal sealed record DockerAttachedNetwork : DockerObject
     public DockerAttachedIpam? IpamOptions { get; set; }
 }
 
-/// <summary>The desired state of a network, in the form that only tasks contain.</summary>
+/// <summary>A network spec as embedded in a task.</summary>
 internal sealed record DockerAttachedNetworkSpec
 {
     [OmitEmpty]
@@ -146,7 +146,7 @@ internal sealed record DockerAttachedNetworkSpec
     public string Scope { get; set; } = "";
 }
 
-/// <summary>The addresses of a network, in the form that only tasks contain.</summary>
+/// <summary>A network's IPAM settings as embedded in a task.</summary>
 internal sealed record DockerAttachedIpam
 {
     public DockerDriver Driver { get; set; } = new();
@@ -155,7 +155,7 @@ internal sealed record DockerAttachedIpam
     public List<DockerAttachedSubnet>? Configs { get; set; }
 }
 
-/// <summary>A subnet of a network, in the form that only tasks contain.</summary>
+/// <summary>A subnet as embedded in a task.</summary>
 [OmitEmpty]
 internal sealed record DockerAttachedSubnet
 {

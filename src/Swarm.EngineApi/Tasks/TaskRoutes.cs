@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Tasks;
 
-/// <summary>The routes of tasks.</summary>
+/// <summary>Handles the task routes.</summary>
 internal sealed class TaskRoutes(ClusterAccess cluster)
 {
     public static void Map(RouteGroup<TaskRoutes> routes)
@@ -22,7 +22,7 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
     private async Task GetAsync(EngineRequest request) =>
         await request.WriteAsync(TaskMapping.ToDocker(await cluster.FindAsync<ClusterTask>(request, "task")));
 
-    // Each docker command that waits for a service requests the tasks of this service five times per second.
+    // Hot path: every docker command that is waiting for a service polls its tasks five times per second.
     private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("_up-to-date", "desired-state", "id", "label", "name", "node", "runtime", "service");
@@ -31,7 +31,7 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
         string[] nodes = [.. filters["node"].Select(reference => ClusterObjects.Find<Node>(state, "node", reference).Id)];
         List<TaskState> states = EnumText.ReadFilter<TaskState>(filters, "desired-state");
 
-        // The docker command sends this filter while it waits for a service, and then shows only the newest task of each slot.
+        // The Docker CLI sends this filter while waiting for a service, and shows only the newest task in each slot.
         bool mustBeUpToDate = filters["_up-to-date"].Count > 0;
         ILookup<object, ClusterTask>? slots = mustBeUpToDate ? GetCandidates(state, services, nodes).ToLookup(GetSlot) : null;
         List<DockerTask> tasks =
@@ -53,7 +53,7 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
         await request.WriteAsync(tasks);
     }
 
-    // 'docker stack rm' waits until the tasks of its services have ended. A node that is down cannot report this.
+    // Hide these tasks because 'docker stack rm' waits for them to stop, which a node that is down can't report.
     private static bool IsAbandoned(IStoreReader state, ClusterTask task) =>
         task is { DesiredState: TaskState.Remove, ServiceId.Length: > 0 }
         && state.Get<Service>(task.ServiceId) is null

@@ -29,7 +29,7 @@ internal static partial class VolumeMapping
                 Info = ToDocker(volume.VolumeInfo),
             }.WithIdAndTimes(volume),
 
-            // Docker writes the same time here in another format.
+            // Docker repeats the creation time here in a different format.
             CreatedAt = created.Replace('T', ' ').Replace("Z", " +0000 UTC", StringComparison.Ordinal),
             Driver = volume.Spec?.Driver?.Name ?? "",
             Labels = ObjectMapping.ToMap(volume.Spec?.Annotations?.Labels),
@@ -39,7 +39,7 @@ internal static partial class VolumeMapping
         };
     }
 
-    /// <summary>Creates the spec of a new volume.</summary>
+    /// <summary>Creates the spec for a new volume.</summary>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static VolumeSpec ToSpec(DockerVolumeRequest request)
     {

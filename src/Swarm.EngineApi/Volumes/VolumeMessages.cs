@@ -7,7 +7,7 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Volumes;
 
-/// <summary>The volumes of the cluster and of the node's engine.</summary>
+/// <summary>The combined list of cluster volumes and local engine volumes.</summary>
 internal sealed record DockerVolumeList
 {
     public List<JsonElement> Volumes { get; set; } = [];
@@ -15,7 +15,7 @@ internal sealed record DockerVolumeList
     public List<string>? Warnings { get; set; }
 }
 
-/// <summary>A volume of the cluster.</summary>
+/// <summary>A cluster volume.</summary>
 internal sealed record DockerVolume
 {
     public DockerClusterVolume ClusterVolume { get; set; } = new();
@@ -35,7 +35,7 @@ internal sealed record DockerVolume
 
     public string Scope { get; set; } = "";
 
-    /// <summary>Gets or sets the disk usage. Null if the client did not request it.</summary>
+    /// <summary>Gets or sets the disk usage, or null if the client didn't request it.</summary>
     [OmitEmpty]
     public DockerVolumeUsage? UsageData { get; set; }
 }
@@ -43,14 +43,14 @@ internal sealed record DockerVolume
 /// <summary>The disk usage of a volume.</summary>
 internal sealed record DockerVolumeUsage
 {
-    /// <summary>Gets or sets how often the volume is in use.</summary>
+    /// <summary>Gets or sets the number of references to the volume.</summary>
     public long RefCount { get; set; }
 
     /// <summary>Gets or sets the size in bytes. For a cluster volume, this is its capacity.</summary>
     public long Size { get; set; }
 }
 
-/// <summary>The part of a volume that only cluster volumes have.</summary>
+/// <summary>The properties specific to cluster volumes.</summary>
 internal sealed record DockerClusterVolume : DockerObject
 {
     public DockerClusterVolumeSpec Spec { get; set; } = new();
@@ -58,7 +58,7 @@ internal sealed record DockerClusterVolume : DockerObject
     [OmitEmpty]
     public List<DockerPublishStatus>? PublishStatus { get; set; }
 
-    /// <summary>Gets or sets the result of the storage plugin. Null until the plugin has created the volume.</summary>
+    /// <summary>Gets or sets the details reported by the storage plugin, or null if it hasn't created the volume yet.</summary>
     [OmitEmpty]
     public DockerVolumeInfo? Info { get; set; }
 }
@@ -81,7 +81,7 @@ internal sealed record DockerClusterVolumeSpec
     public string Availability { get; set; } = "";
 }
 
-/// <summary>How tasks can use a volume at the same time.</summary>
+/// <summary>Specifies how a volume can be accessed and shared.</summary>
 [OmitEmpty]
 internal sealed record DockerAccessMode
 {
@@ -91,14 +91,14 @@ internal sealed record DockerAccessMode
     /// <summary>Gets or sets whether several tasks can use the volume: none, readonly, onewriter or all.</summary>
     public string Sharing { get; set; } = "";
 
-    /// <summary>Gets or sets the settings of a volume with a file system.</summary>
+    /// <summary>Gets or sets the settings for a file system volume.</summary>
     public DockerMountVolume? MountVolume { get; set; }
 
-    /// <summary>Gets or sets an empty object if the volume is a block device.</summary>
+    /// <summary>Gets or sets the marker that identifies the volume as a block device.</summary>
     public DockerBlockVolume? BlockVolume { get; set; }
 }
 
-/// <summary>The settings of a volume with a file system.</summary>
+/// <summary>The settings for a file system volume.</summary>
 [OmitEmpty]
 internal sealed record DockerMountVolume
 {
@@ -107,10 +107,10 @@ internal sealed record DockerMountVolume
     public List<string>? MountFlags { get; set; }
 }
 
-/// <summary>The settings of a block device. There are none.</summary>
+/// <summary>Marks a volume as a block device.</summary>
 internal sealed record DockerBlockVolume;
 
-/// <summary>The places from which a volume must be accessible.</summary>
+/// <summary>The topologies from which a volume must be accessible.</summary>
 [OmitEmpty]
 internal sealed record DockerTopologyRequirement
 {
@@ -119,12 +119,12 @@ internal sealed record DockerTopologyRequirement
     public List<DockerTopology>? Preferred { get; set; }
 }
 
-/// <summary>The size of a volume in bytes.</summary>
+/// <summary>A volume's minimum and maximum size, in bytes.</summary>
 internal sealed record DockerCapacityRange
 {
     public long RequiredBytes { get; set; }
 
-    /// <summary>Gets or sets the maximum size. 0: no limit.</summary>
+    /// <summary>Gets or sets the maximum size, or 0 for no limit.</summary>
     public long LimitBytes { get; set; }
 }
 
@@ -133,7 +133,7 @@ internal sealed record DockerVolumeSecret
 {
     public string Key { get; set; } = "";
 
-    /// <summary>Gets or sets the id of the secret.</summary>
+    /// <summary>Gets or sets the secret ID.</summary>
     public string Secret { get; set; } = "";
 }
 
@@ -149,7 +149,7 @@ internal sealed record DockerPublishStatus
     public Dictionary<string, string>? PublishContext { get; set; }
 }
 
-/// <summary>The result of the storage plugin for a volume.</summary>
+/// <summary>The volume details reported by the storage plugin.</summary>
 [OmitEmpty]
 internal sealed record DockerVolumeInfo
 {
@@ -163,7 +163,7 @@ internal sealed record DockerVolumeInfo
     public List<DockerTopology>? AccessibleTopology { get; set; }
 }
 
-/// <summary>A request for a new volume. Without <see cref="ClusterVolumeSpec"/>, the node's engine creates it.</summary>
+/// <summary>A request to create a volume. If <see cref="ClusterVolumeSpec"/> is null, the local engine creates it.</summary>
 internal sealed record DockerVolumeRequest
 {
     public DockerClusterVolumeSpec? ClusterVolumeSpec { get; set; }
@@ -177,7 +177,7 @@ internal sealed record DockerVolumeRequest
     public string Name { get; set; } = "";
 }
 
-/// <summary>A change of a cluster volume.</summary>
+/// <summary>A request to update a cluster volume.</summary>
 internal sealed record DockerVolumeUpdate
 {
     public DockerClusterVolumeSpec? Spec { get; set; }

@@ -11,10 +11,10 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Volumes;
 
-/// <summary>The routes of volumes. A list contains the volumes of the cluster and of the node's Docker Engine.</summary>
+/// <summary>Handles the volume routes. Lists include both cluster volumes and the local Docker Engine's volumes.</summary>
 internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
 {
-    /// <summary>The first version with cluster volumes. Older clients do not know them.</summary>
+    /// <summary>The first API version that supports cluster volumes.</summary>
     public static readonly Version FirstVersion = new(1, 42);
 
     private const string Kind = "volume";
@@ -58,7 +58,7 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
             }
             catch (SwarmException e)
             {
-                // The volumes of the engine are still useful.
+                // Still return the engine's volumes.
                 (list.Warnings ??= []).Add(e.Message);
             }
         }
@@ -127,7 +127,7 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
         bool force = request.Flag("force");
         if (await FindAsync(request) is { } volume)
         {
-            // An engine that does not respond can have a volume with this name, which has priority.
+            // An unresponsive engine may have a volume with the same name, which would take precedence.
             if (
                 volume.Id != request.Path("name")
                 && engine.IsConfigured
@@ -161,7 +161,7 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
 
     private bool HasClusterVolumes(EngineRequest request) => request.Version >= FirstVersion && cluster.IsManager;
 
-    // Both sides can have a volume with this name. As in Docker, the volume of the engine has priority.
+    // As in Docker, a local volume takes precedence over a cluster volume with the same name.
     private async Task<Volume?> FindAsync(EngineRequest request)
     {
         if (!HasClusterVolumes(request))
@@ -173,7 +173,7 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
         return local is null ? ClusterObjects.TryFind<Volume>(await cluster.ReadAsync(request), Kind, request.Path("name")) : null;
     }
 
-    // As in Docker, the error has the text of the cluster if nobody has the volume.
+    // As in Docker, use the cluster's error message if the volume exists in neither place.
     private async Task ForwardAsync(EngineRequest request, bool mayBeMissing = false)
     {
         string name = request.Path("name");

@@ -11,8 +11,8 @@ using Yarp.ReverseProxy.Configuration;
 namespace Swarm.Gateway.Proxying;
 
 /// <summary>
-/// Follows the published services, and gives their addresses to YARP. A single change takes effect immediately. While many changes arrive,
-/// they are applied together at most every 50 ms. Thread-safe.
+/// Watches published services and supplies their addresses to YARP. A single change applies immediately; bursts are batched into at most
+/// one update every 50 ms. This class is thread-safe.
 /// </summary>
 internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDisposable
 {
@@ -36,7 +36,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private volatile RouteTable<GatewayRoute> _routes = new([]);
     private volatile SavedRoute[]? _saved;
 
-    // Only the loop uses these fields.
+    // Accessed only by the update loop.
     private SwarmServiceList? _services;
     private Dictionary<string, ServicePublication> _publications = new(StringComparer.Ordinal);
     private HashSet<string> _problems = new(StringComparer.Ordinal);
@@ -44,8 +44,8 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private bool _mustApply;
 
     /// <summary>Creates the provider.</summary>
-    /// <param name="endpoints">Finds services and their endpoints.</param>
-    /// <param name="logger">Receives problems with labels.</param>
+    /// <param name="endpoints">The source of services and their endpoints.</param>
+    /// <param name="logger">The logger used to report label problems.</param>
     public GatewayConfigProvider(ISwarmEndpoints endpoints, TimeProvider time, ILogger<GatewayConfigProvider> logger)
     {
         _endpoints = endpoints;
@@ -60,16 +60,20 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     /// <summary>Gets the routes of all published services.</summary>
     public RouteTable<GatewayRoute> Routes => _routes;
 
-    /// <summary>Completes when the published services are known, or after the timeout for the first state of the cluster.</summary>
+    /// <summary>
+    /// Gets a task that completes when the published services have loaded or the wait for the initial cluster state times out.
+    /// </summary>
     public Task Loaded => _loaded.Task;
 
-    /// <summary>Gets or sets what the first request to the cluster waits for. Set it before YARP reads the configuration.</summary>
+    /// <summary>
+    /// Gets or sets a task to await before first contacting the cluster. Must be set before YARP reads the configuration.
+    /// </summary>
     public Task NotBefore { get; set; } = Task.CompletedTask;
 
-    /// <summary>Gets the published services for <see cref="Restore"/>, the oldest first. Null until they are known.</summary>
+    /// <summary>Gets the routes to save for <see cref="Restore"/>, oldest service first, or null if they haven't loaded yet.</summary>
     public SavedRoute[]? Saved => _saved;
 
-    /// <summary>Uses the routes of the previous process until the state of the cluster is known.</summary>
+    /// <summary>Serves the routes saved by the previous process until the cluster state is available.</summary>
     public void Restore(SavedRoute[] routes) => _restored.TrySetResult(routes);
 
     public IProxyConfig GetConfig()
@@ -82,8 +86,8 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         return _config;
     }
 
-    /// <summary>Stops to follow the services. Can be called several times.</summary>
-    /// <returns>Completes when the work has ended.</returns>
+    /// <summary>Stops watching services. Safe to call more than once.</summary>
+    /// <returns>A task that completes when the update loop has stopped.</returns>
     public async ValueTask DisposeAsync()
     {
         Task work;
@@ -185,7 +189,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         }
     }
 
-    // YARP applies the new configuration inside the call that cancels the old token. So new routes always find their addresses.
+    // YARP applies the new configuration while the old token is being canceled, so destinations exist before the routes that use them.
     private async Task ApplyAsync(IReadOnlyList<ClusterConfig> clusters)
     {
         CancellationTokenSource outdated = _outdated;
@@ -227,7 +231,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         return routes;
     }
 
-    // Each problem is reported once, until it is solved.
+    // Log each problem only once for as long as it persists.
     private void Report(HashSet<string> problems)
     {
         foreach (string problem in problems.Except(_problems))
@@ -242,12 +246,12 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         token.RegisterChangeCallback(static changes => ((ChannelWriter<bool>)changes!).TryWrite(true), _changes.Writer);
 }
 
-/// <summary>A published service with its endpoints, as a gateway saves it. Immutable.</summary>
+/// <summary>An immutable snapshot of a published service and its endpoints, as persisted by the gateway.</summary>
 internal sealed record SavedRoute(PublishedService Service, IReadOnlyList<SwarmEndpoint> Endpoints, bool IsBalanced);
 
-/// <summary>The configuration of YARP at one time. Immutable.</summary>
+/// <summary>An immutable snapshot of the YARP configuration.</summary>
 /// <param name="clusters">The published services with their addresses.</param>
-/// <param name="changed">Cancelled when there is a newer configuration.</param>
+/// <param name="changed">Canceled when a newer configuration is available.</param>
 internal sealed class GatewayConfig(IReadOnlyList<ClusterConfig> clusters, CancellationToken changed) : IProxyConfig
 {
     private static readonly RouteConfig[] _routes = [GatewayRoute.CreateCatchAll()];

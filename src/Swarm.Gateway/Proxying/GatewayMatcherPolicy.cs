@@ -8,17 +8,17 @@ using Yarp.ReverseProxy.Transforms.Builder;
 
 namespace Swarm.Gateway.Proxying;
 
-/// <summary>Selects the published service for each request that no endpoint of the program handles.</summary>
+/// <summary>Routes requests that match no application endpoint to a published service.</summary>
 /// <param name="gateway">The published services.</param>
-/// <param name="clusters">Finds the addresses of a service.</param>
-/// <param name="transforms">Creates the changes of requests.</param>
+/// <param name="clusters">The lookup for a service's YARP cluster.</param>
+/// <param name="transforms">The builder for request transforms.</param>
 internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxyStateLookup clusters, ITransformBuilder transforms)
     : MatcherPolicy,
         IEndpointSelectorPolicy
 {
     private static readonly Endpoint _ambiguousPath = new(RejectPathAsync, null, "swarm ambiguous path");
 
-    /// <summary>Gets a number that is higher than the numbers of other policies. So only endpoints that match are left.</summary>
+    /// <summary>Gets an order that runs this policy after the others have eliminated non-matching endpoints.</summary>
     public override int Order => 1000;
 
     public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(GatewayRoute.IsCatchAll);
@@ -35,7 +35,7 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
             Endpoint template = candidates[i].Endpoint;
             if (!GatewayRoute.IsCatchAll(template))
             {
-                // The candidates are in the order of their priority.
+                // Candidates are sorted by priority, so this application endpoint wins.
                 return;
             }
 
@@ -44,7 +44,7 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
                 await gateway.Loaded.WaitAsync(httpContext.RequestAborted);
             }
 
-            // The routes have names in Punycode, as the header has. Request.Host would decode it.
+            // Use the raw header, because routes store host names in Punycode and Request.Host would decode them.
             string host = new HostString(httpContext.Request.Headers.Host.ToString()).Host;
             candidates.ReplaceEndpoint(i, Select(host, httpContext.Request.Path, template), candidates[i].Values);
         }
@@ -58,7 +58,8 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
             return null;
         }
 
-        // Servers disagree about paths such as /api/..%2fadmin or //admin. A request passes only if all of them would select the same route.
+        // Servers interpret paths such as /api/..%2fadmin or //admin differently. Allow the request only if every interpretation selects
+        // the same route.
         if (RequestTarget.ReadTolerantly(path.Value ?? "") is not { } tolerant || routes.Find(host, new PathString(tolerant)) != route)
         {
             return _ambiguousPath;

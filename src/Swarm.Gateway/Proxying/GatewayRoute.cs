@@ -11,12 +11,12 @@ using Yarp.ReverseProxy.Transforms.Builder;
 namespace Swarm.Gateway.Proxying;
 
 /// <summary>
-/// The route of a published service. YARP knows only one route for all services. So this class creates the endpoint that YARP would create
-/// for a route of its own. Thread-safe.
+/// The route to a published service. YARP is configured with a single catch-all route, so this class builds the endpoint that YARP would
+/// create for a dedicated one. It is thread-safe.
 /// </summary>
 internal sealed class GatewayRoute(PublishedService service)
 {
-    /// <summary>The id of the only route that YARP knows.</summary>
+    /// <summary>The ID of the catch-all route.</summary>
     public const string CatchAllId = "swarm";
 
     private readonly Lock _lock = new();
@@ -24,7 +24,7 @@ internal sealed class GatewayRoute(PublishedService service)
 
     public PublishedService Service => service;
 
-    /// <summary>Creates the only route that YARP knows. Endpoints of the program have priority, but not its fallback endpoints.</summary>
+    /// <summary>Creates the catch-all route, which ranks below the application's endpoints but above its fallback endpoints.</summary>
     public static RouteConfig CreateCatchAll() =>
         new()
         {
@@ -33,16 +33,14 @@ internal sealed class GatewayRoute(PublishedService service)
             Order = 1000,
         };
 
-    /// <summary>Gets whether an endpoint belongs to the only route that YARP knows.</summary>
+    /// <summary>Determines whether an endpoint belongs to the catch-all route.</summary>
     public static bool IsCatchAll(Endpoint endpoint) => endpoint.Metadata.GetMetadata<RouteModel>()?.Config.RouteId == CatchAllId;
 
-    /// <summary>Gets the endpoint of this service.</summary>
-    /// <param name="template">
-    /// The endpoint of the only route that YARP knows. It can have metadata of the program, for example for authorization.
-    /// </param>
-    /// <param name="clusters">Finds the addresses of the service.</param>
-    /// <param name="transforms">Creates the changes of requests.</param>
-    /// <returns>The endpoint. Null if YARP does not know the service yet.</returns>
+    /// <summary>Gets the endpoint for this service.</summary>
+    /// <param name="template">The catch-all endpoint, which may carry application metadata such as authorization policies.</param>
+    /// <param name="clusters">The lookup for the service's YARP cluster.</param>
+    /// <param name="transforms">The builder for request transforms.</param>
+    /// <returns>The endpoint, or null if YARP hasn't loaded the service yet.</returns>
     public Endpoint? GetEndpoint(Endpoint template, IProxyStateLookup clusters, ITransformBuilder transforms)
     {
         lock (_lock)
@@ -71,7 +69,7 @@ internal sealed class GatewayRoute(PublishedService service)
         }
     }
 
-    /// <summary>Gets the endpoint that redirects the requests of a host name. Null if the tasks serve this name.</summary>
+    /// <summary>Gets the redirect endpoint for a host name, or null if the host is not redirected.</summary>
     public Endpoint? FindRedirect(string host) =>
         service.RedirectedHosts.Length > 0
         && service.RedirectedHosts.Split(',').Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase)

@@ -14,15 +14,15 @@ internal sealed class ServicePublication(GatewayRoute route)
 
     public GatewayRoute Route => route;
 
-    /// <summary>Gets the configuration for YARP. Null before the first <see cref="RefreshAsync"/>.</summary>
+    /// <summary>Gets the YARP configuration, or null before the first call to <see cref="RefreshAsync"/>.</summary>
     public ClusterConfig? Cluster { get; private set; }
 
-    /// <summary>Gets the service with its endpoints. Call it after <see cref="RefreshAsync"/>.</summary>
+    /// <summary>Captures the service and its endpoints. <see cref="RefreshAsync"/> must be called first.</summary>
     public SavedRoute Save() => new(route.Service, _found!.Endpoints, _found.IsBalanced);
 
-    /// <summary>Finds the endpoints again if they have changed.</summary>
-    /// <param name="endpoints">Finds the endpoints.</param>
-    /// <param name="observe">Receives the token for the next change.</param>
+    /// <summary>Reloads the endpoints if they have changed.</summary>
+    /// <param name="endpoints">The endpoint resolver.</param>
+    /// <param name="observe">A callback that receives the new change token.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async ValueTask<bool> RefreshAsync(ISwarmEndpoints endpoints, Action<IChangeToken> observe, CancellationToken cancellationToken)
     {

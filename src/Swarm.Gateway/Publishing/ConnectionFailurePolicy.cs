@@ -8,13 +8,13 @@ using Yarp.ReverseProxy.Model;
 namespace Swarm.Gateway.Publishing;
 
 /// <summary>
-/// Sends no requests for some seconds to an address that accepts no connection. The managers need some seconds until they know that a node
-/// has failed. If all addresses of the service have failed, all are used.
+/// Takes a destination out of rotation for a few seconds after a connection failure, covering the time that managers need to detect a
+/// failed node. If every destination is unhealthy, all of them are used.
 /// </summary>
-/// <param name="health">Changes the health of an address.</param>
+/// <param name="health">The updater for destination health.</param>
 internal sealed class ConnectionFailurePolicy(IDestinationHealthUpdater health) : IPassiveHealthCheckPolicy
 {
-    /// <summary>The name of the policy in the configuration of YARP.</summary>
+    /// <summary>The policy name used in the YARP configuration.</summary>
     public const string PolicyName = "SwarmConnectionFailure";
 
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(5);
@@ -29,11 +29,14 @@ internal sealed class ConnectionFailurePolicy(IDestinationHealthUpdater health) 
         }
     }
 
-    /// <summary>Gets whether a request was not sent. A slow response has no inner TimeoutException. Then the task may be healthy.</summary>
+    /// <summary>
+    /// Determines whether a request failed before it was sent. Response timeouts, which have no inner TimeoutException, don't count because
+    /// the task may be healthy.
+    /// </summary>
     public static bool IsConnectionFailure(IForwarderErrorFeature failure) =>
         failure.Error switch
         {
-            // HttpClient does not wrap the error of a new connection that is reset at once.
+            // HttpClient doesn't wrap the SocketException when a new connection is reset immediately.
             ForwarderError.Request => failure.Exception
                 is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
                     or SocketException { SocketErrorCode: SocketError.NotConnected },

@@ -8,12 +8,12 @@ using Yarp.ReverseProxy.Transforms;
 
 namespace Swarm.Gateway.Publishing;
 
-/// <summary>Keeps the path and the query of a request as the client sent them. The decoded path has the same text for %2F and %252F.</summary>
+/// <summary>Preserves the raw request path and query, because the decoded path doesn't distinguish %2F from %252F.</summary>
 internal static class RequestTarget
 {
     private static readonly UriCreationOptions _unchanged = new() { DangerousDisablePathAndQueryCanonicalization = true };
 
-    /// <summary>Sets the address of the request to a task. It must run after the transform that removes segments.</summary>
+    /// <summary>Sets the URI of the proxied request. Must run after the transform that strips the path prefix.</summary>
     public static ValueTask ApplyAsync(RequestTransformContext context)
     {
         context.ProxyRequest.RequestUri = new Uri(
@@ -24,11 +24,11 @@ internal static class RequestTarget
     }
 
     /// <summary>
-    /// Gets the path that the most tolerant server would read: it decodes the path once more, treats a backslash as a slash, and ignores empty
-    /// segments, parameters and spaces at the end of segments.
+    /// Interprets a path as the most lenient server would: decoding it a second time, treating backslashes as slashes, and ignoring empty
+    /// segments, path parameters and whitespace around segments.
     /// </summary>
-    /// <param name="path">The path as Kestrel has decoded and normalised it.</param>
-    /// <returns>The path. Null if such a server would find a dot segment, with which the request could leave its route.</returns>
+    /// <param name="path">The path as decoded and normalized by Kestrel.</param>
+    /// <returns>The interpreted path, or null if it contains a dot segment that could escape the route.</returns>
     public static string? ReadTolerantly(string path)
     {
         var read = new StringBuilder(path.Length);
@@ -50,26 +50,26 @@ internal static class RequestTarget
         return read.ToString();
     }
 
-    /// <summary>Gets the path and the query for a task or a redirect.</summary>
+    /// <summary>Gets the path and query for a proxied request or redirect.</summary>
     /// <param name="context">The request.</param>
-    /// <param name="path">The decoded path of the request, or its last segments.</param>
+    /// <param name="path">The decoded request path, or its trailing segments.</param>
     public static string Get(HttpContext context, PathString path)
     {
         string raw = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Split('?', 2)[0];
         string query = Escape(context.Request.QueryString.Value ?? "", "#");
 
-        // The normalised path has selected the route. So the task must not get the original dot segments.
+        // The route was matched on the normalized path, so don't forward the original dot segments.
         if (!raw.StartsWith('/') || Uri.UnescapeDataString(raw).Split('/', '\\').Any(static segment => segment is "." or ".."))
         {
             return RequestUtilities.MakeDestinationAddress("http://task/", path, QueryString.Empty).AbsolutePath + query;
         }
 
-        // Kestrel does not decode %2F. So both forms of the path have the same segments.
+        // Kestrel doesn't decode %2F, so the raw and decoded paths have the same segments.
         int segments = path.Value.AsSpan().Count('/');
         return "/" + Escape(string.Join('/', raw.Split('/').TakeLast(segments)), "#\\") + query;
     }
 
-    // Kestrel accepts characters that change the meaning of a request line, such as a space in HTTP/2. Each character is one byte.
+    // Kestrel accepts characters that would alter a request line, such as a space in HTTP/2. Each char represents one byte.
     private static string Escape(string text, string reserved)
     {
         var escaped = new StringBuilder(text.Length);

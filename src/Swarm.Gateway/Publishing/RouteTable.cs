@@ -6,15 +6,15 @@ using Swarm.Core.Internal;
 namespace Swarm.Gateway.Publishing;
 
 /// <summary>
-/// Finds the service for a request. ASP.NET Core rebuilds its own tables after each new route. With 1,000 host names, this takes almost a
-/// second. This table is fast to build. Immutable and thread-safe.
+/// An immutable, thread-safe table that maps requests to services. It is cheap to build, unlike ASP.NET Core's routing tables, which take
+/// almost a second to rebuild for each new route with 1,000 host names.
 /// </summary>
 internal sealed class RouteTable<T>
     where T : class
 {
     private const string AnyHost = "";
 
-    // Host name → routes, the longest path first.
+    // Routes by host name, longest path first.
     private readonly Dictionary<string, List<(PathString Path, T Route, PublishedService Service)>> _hosts = new(
         StringComparer.OrdinalIgnoreCase
     );
@@ -22,7 +22,7 @@ internal sealed class RouteTable<T>
     private readonly List<string> _conflicts = [];
 
     /// <summary>Creates a table.</summary>
-    /// <param name="routes">The services with their routes. If two of them have the same host name and path, the first one is used.</param>
+    /// <param name="routes">The services and their routes. If two share a host name and path, the first wins.</param>
     public RouteTable(IEnumerable<(PublishedService Service, T Route)> routes)
     {
         foreach ((PublishedService service, T route) in routes)
@@ -39,12 +39,12 @@ internal sealed class RouteTable<T>
         }
     }
 
-    /// <summary>Gets one text for each host name and path that several services have.</summary>
+    /// <summary>Gets a message for each host name and path claimed by more than one service.</summary>
     public IReadOnlyList<string> Conflicts => _conflicts;
 
     /// <summary>Finds the route for a request.</summary>
     /// <param name="host">The host name, without a port.</param>
-    /// <returns>The route. Null if no service is published there.</returns>
+    /// <returns>The route, or null if no published service matches.</returns>
     public T? Find(string host, PathString path)
     {
         host = host.TrimEnd('.');

@@ -10,13 +10,13 @@ using Yarp.ReverseProxy.SessionAffinity;
 
 namespace Swarm.Gateway.Publishing;
 
-/// <summary>Creates the configuration of YARP for a published service. YARP calls it a cluster.</summary>
+/// <summary>Creates the YARP cluster configuration for a published service.</summary>
 internal static class YarpClusterFactory
 {
-    /// <summary>The key in the metadata of a cluster whose requests the nodes already count as connections.</summary>
+    /// <summary>The metadata key that marks clusters whose requests are already counted as connections by the nodes.</summary>
     public const string CountedByNodes = "swarm.counted-by-nodes";
 
-    /// <summary>The key in the metadata of a cluster whose requests reach other tasks only through new connections.</summary>
+    /// <summary>The metadata key that marks clusters that need new connections to spread requests across tasks.</summary>
     public const string NeedsNewConnections = "swarm.needs-new-connections";
 
     private const int DefaultPort = -1;
@@ -35,10 +35,10 @@ internal static class YarpClusterFactory
         AvailableDestinationsPolicy = HealthCheckConstants.AvailableDestinations.HealthyOrPanic,
     };
 
-    /// <summary>Gets the id of the cluster and of the route. Its prefix separates it from the ids of the program.</summary>
+    /// <summary>Gets the cluster and route ID, which is prefixed to avoid collisions with the application's IDs.</summary>
     public static string GetId(PublishedService service) => "swarm/" + service.Name;
 
-    /// <summary>Gets whether the addresses of a cluster are balancers of nodes. Only such a cluster has metadata.</summary>
+    /// <summary>Determines whether a cluster's destinations are node load balancers. Only those clusters have metadata.</summary>
     public static bool IsBalanced(IReadOnlyDictionary<string, string>? metadata) => metadata is not null;
 
     /// <summary>Creates the configuration.</summary>
@@ -89,7 +89,7 @@ internal static class YarpClusterFactory
             metadata[CountedByNodes] = "true";
         }
 
-        // The cookie selects only the balancer. Each new connection could lead to another task.
+        // The affinity cookie pins only the load balancer, so a new connection could send a sticky session to a different task.
         if (!service.IsSticky)
         {
             metadata[NeedsNewConnections] = "true";

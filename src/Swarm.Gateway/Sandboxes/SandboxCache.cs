@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Gateway.Sandboxes;
 
-/// <summary>Remembers running sandboxes by ID, so that requests do not wait for the leader. Failures are not cached. Thread-safe.</summary>
+/// <summary>A thread-safe cache of running sandboxes by ID, so that requests don't wait for the leader. Failures are not cached.</summary>
 internal sealed class SandboxCache(
     Func<string, CancellationToken, Task<Sandbox>> getSandbox,
     int capacity,

@@ -63,7 +63,7 @@ internal sealed class SandboxProxy : IDisposable
         _stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         _cache = new SandboxCache(getSandbox, MaxCachedSandboxes, _time, _stopping);
 
-        // YARP's forwarder is only available from a container. A private one saves the application a registration.
+        // YARP's forwarder is only available through DI. Use a private container so that the application doesn't have to register it.
         _yarp = new ServiceCollection().AddSingleton(loggers).AddLogging().AddHttpForwarder().BuildServiceProvider();
         _forwarder = _yarp.GetRequiredService<IHttpForwarder>();
         _http = new HttpMessageInvoker(
@@ -165,7 +165,7 @@ internal sealed class SandboxProxy : IDisposable
 
     private static bool IsGone(SwarmException error) => error.Reason is TaskChannel.TaskGoneReason or TaskChannel.TaskStoppedReason;
 
-    // The exception's own message can name nodes and images, so only the log gets it.
+    // Exception messages can reveal node and image names, so they are only logged.
     private static (int Status, string Message) Describe(Exception error) =>
         error switch
         {

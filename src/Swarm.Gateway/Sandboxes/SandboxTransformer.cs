@@ -12,8 +12,8 @@ using Yarp.ReverseProxy.Forwarder;
 namespace Swarm.Gateway.Sandboxes;
 
 /// <summary>
-/// Rewrites one request and its response. Headers pass by allow list, because authentication proxies, CDNs and browsers keep adding new
-/// ones that carry credentials or affect the whole origin.
+/// Rewrites one request and its response. Headers are filtered with an allowlist, because authentication proxies, CDNs and browsers keep
+/// adding new ones that carry credentials or affect the whole origin.
 /// </summary>
 internal sealed class SandboxTransformer(string id, string prefix, PathString path, int port, SandboxProxyOptions options, ILogger logger)
     : HttpTransformer

@@ -12,10 +12,12 @@ using IPNetwork = System.Net.IPNetwork;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>The headers that describe the client to a task. Clients must not be able to forge them. Thread-safe.</summary>
+/// <summary>
+/// Manages the headers that identify the client to a task, and prevents clients from spoofing them. This class is thread-safe.
+/// </summary>
 internal static class ClientHeaders
 {
-    // Applications take the path, the host or their own proxy from these headers.
+    // Applications may trust these headers for the request path, host or outbound proxy.
     private static readonly FrozenSet<string> _alwaysRemoved = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
         "Proxy",
@@ -29,7 +31,7 @@ internal static class ClientHeaders
         "Front-End-Https"
     );
 
-    // CDNs name the client in these headers.
+    // CDNs pass the client's address in these headers.
     private static readonly FrozenSet<string> _onlyFromProxies = FrozenSet.Create(
         StringComparer.OrdinalIgnoreCase,
         "True-Client-IP",
@@ -53,10 +55,10 @@ internal static class ClientHeaders
 
     private static readonly object _fromTrustedProxy = new();
 
-    /// <summary>Gives the requests of trusted proxies the address and the scheme of their clients.</summary>
+    /// <summary>Applies the client address and scheme forwarded by trusted proxies.</summary>
     public static void UseTrustedProxies(IApplicationBuilder app, IList<IPNetwork> proxies)
     {
-        // With empty lists, ASP.NET Core would trust everybody.
+        // With no known proxies or networks, ASP.NET Core would trust every sender.
         if (proxies.Count == 0)
         {
             return;
@@ -88,12 +90,12 @@ internal static class ClientHeaders
         app.UseForwardedHeaders(options);
     }
 
-    /// <summary>Removes the headers that the client has sent about itself.</summary>
+    /// <summary>Removes forwarding headers that the client could have spoofed.</summary>
     public static Task RemoveForgedAsync(HttpContext context, RequestDelegate next)
     {
         foreach (string name in context.Request.Headers.Keys.ToArray())
         {
-            // Servers with the conventions of CGI read all characters except letters and digits as the same one.
+            // Normalize the name, because CGI-style servers treat all non-alphanumeric characters as equivalent.
             string usual = name.All(IsUsual) ? name : string.Concat(name.Select(static c => IsUsual(c) ? c : '-'));
             bool isAlwaysRemoved =
                 usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
@@ -108,7 +110,7 @@ internal static class ClientHeaders
         return next(context);
     }
 
-    /// <summary>Adds the headers to the requests of a route.</summary>
+    /// <summary>Adds the forwarding header transforms to a route.</summary>
     public static void AddTo(TransformBuilderContext route) =>
         route
             .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
@@ -118,7 +120,7 @@ internal static class ClientHeaders
             .AddXForwardedFor("X-Real-IP")
             .AddRequestTransform(AddPortAndPrefixAsync);
 
-    /// <summary>Gets the address of the client, without the form that a socket for IPv6 gives to IPv4 addresses.</summary>
+    /// <summary>Gets the client's address, converting IPv4-mapped IPv6 addresses to IPv4.</summary>
     public static IPAddress? GetAddress(HttpContext context) =>
         context.Connection.RemoteIpAddress is { IsIPv4MappedToIPv6: true } mapped ? mapped.MapToIPv4() : context.Connection.RemoteIpAddress;
 

@@ -14,14 +14,14 @@ using Swarm.Unix;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>A host name, as the gateway serves it.</summary>
-/// <param name="Source">The origin of its certificate.</param>
+/// <summary>The certificate state of a host name served by the gateway.</summary>
+/// <param name="Source">Where the certificate comes from.</param>
 /// <param name="Pem">The certificate and its key, as received.</param>
-/// <param name="Certificate">The certificate for TLS. Null if there is none.</param>
+/// <param name="Certificate">The TLS certificate, or null if there is none.</param>
 internal sealed record ServedHost(HostStatus.Types.Source Source, ByteString Pem, SslStreamCertificateContext? Certificate);
 
 /// <summary>
-/// Follows the certificates of the cluster. It never judges them by the clock of this node. Thread-safe.
+/// Watches the cluster's certificates. Their validity is never checked against this node's clock. This class is thread-safe.
 /// </summary>
 internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider time, ILogger logger)
 {
@@ -32,19 +32,19 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
     private volatile byte[]? _saved;
     private volatile bool _isDenied;
 
-    /// <summary>Completes when the gateway knows which host names have a certificate.</summary>
+    /// <summary>Gets a task that completes once the initial certificates have loaded.</summary>
     public Task Loaded => _loaded.Task;
 
-    /// <summary>Gets the thumbprint of the cluster's account. Empty if there is no account.</summary>
+    /// <summary>Gets the thumbprint of the cluster's ACME account, or an empty string if there is none.</summary>
     public string Thumbprint => _thumbprint;
 
-    /// <summary>Gets all host names with their private keys, for <see cref="Restore"/>. Null until they are known.</summary>
+    /// <summary>Gets the serialized hosts, including private keys, for <see cref="Restore"/>, or null if they haven't loaded yet.</summary>
     public byte[]? Saved => _saved;
 
-    /// <summary>Gets whether the leader has responded that this node may not have the keys.</summary>
+    /// <summary>Gets whether the leader has denied this node access to the keys.</summary>
     public bool IsDenied => _isDenied;
 
-    /// <summary>Uses the certificates of the previous process, unless the leader has already responded.</summary>
+    /// <summary>Restores the certificates saved by the previous process, unless the leader has already responded.</summary>
     public void Restore(byte[] saved)
     {
         lock (_lock)
@@ -56,8 +56,8 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         }
     }
 
-    /// <summary>Finds a host name, or else the nearest name with <c>*</c>, as the routes do.</summary>
-    /// <param name="host">The name. .NET has decoded its Punycode.</param>
+    /// <summary>Finds a host by name, falling back to the most specific wildcard, as routing does.</summary>
+    /// <param name="host">The host name, which .NET has already decoded from Punycode.</param>
     public ServedHost? Find(string host)
     {
         host = host.TrimEnd('.');
@@ -74,7 +74,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         int dot = host.IndexOf('.', StringComparison.Ordinal);
         if (hosts.TryGetValue(host, out ServedHost? found))
         {
-            // In a certificate, * stands for exactly one part of a name.
+            // A certificate wildcard matches exactly one DNS label.
             if (found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0)
             {
                 return found with { Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate };
@@ -83,7 +83,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
             return found;
         }
 
-        // A deeper name gets the certificate, too. Clients can reject it, but they do not reach the service without encryption.
+        // Use the wildcard certificate for deeper subdomains too. Clients may reject it, but they won't reach the service unencrypted.
         for (; dot >= 0 && found is null; dot = host.IndexOf('.', dot + 1))
         {
             found = hosts.GetValueOrDefault("*" + host[dot..]);
@@ -92,7 +92,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         return found;
     }
 
-    /// <summary>Follows the certificates. Completes after <paramref name="stop"/>.</summary>
+    /// <summary>Watches for certificate changes until <paramref name="stop"/> is canceled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         var delay = new ExponentialBackoff(time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5));
@@ -128,8 +128,8 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
                     _loaded.TrySetResult();
                 }
 
-                // Each change of the leader ends the call. That is a problem only if the next call fails, too.
-                // A node that is in no cluster yet rejects the call itself. That is no problem of the gateway.
+                // Every leader change breaks the stream, so log only if the next call also fails. Don't log the local rejection from a node
+                // that hasn't joined a cluster yet.
                 bool isIdle = e is SwarmException { Code: SwarmErrorCode.Unavailable };
                 if (!hasResponded && !isIdle && reason != reported && !stop.IsCancellationRequested)
                 {
@@ -185,7 +185,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         }
     }
 
-    // Open connections still use the previous certificate. So the garbage collector releases it.
+    // The previous certificate is left to the garbage collector because open connections may still use it.
     private SslStreamCertificateContext? Load(GatewayHost host)
     {
         try

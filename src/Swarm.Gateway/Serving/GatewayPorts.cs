@@ -11,8 +11,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// The listening sockets of a gateway, as a transport of Kestrel. Kestrel's own transport cannot pause, and ends a socket also for the next
-/// process. The ports are paused at first: new connections wait in the kernel. Thread-safe after the ports are open.
+/// A Kestrel transport for the gateway's listening sockets. Unlike the built-in transport, it can pause and leave sockets open for the next
+/// process. It starts paused, with new connections queuing in the kernel, and is thread-safe once the ports are open.
 /// </summary>
 internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConnectionListenerFactory, IDisposable
 {
@@ -25,10 +25,10 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
     private CancellationTokenSource _pause = new();
     private TaskCompletionSource? _unused;
 
-    // The open connections, and the calls that can accept one.
+    // The number of open connections plus pending accepts.
     private int _users;
 
-    /// <summary>Gets whether the previous process has left a socket.</summary>
+    /// <summary>Gets whether any socket was inherited from the previous process.</summary>
     public bool AreInherited { get; private set; }
 
     /// <summary>Gets whether the sockets stay open for the next process.</summary>
@@ -36,7 +36,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
 
     public bool IsPaused => !Volatile.Read(ref _resumed).Task.IsCompleted;
 
-    /// <summary>Opens the ports. Each address has the name of its option, for errors.</summary>
+    /// <summary>Opens the ports. Each address is paired with its option name for error messages.</summary>
     /// <exception cref="SwarmException">An address cannot be used.</exception>
     public void Open(params (IPEndPoint Address, string Option)[] ports)
     {
@@ -47,7 +47,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
             _listeners[address] = new Listener(this, address, inherited ?? Listen(address, option)) { IsKept = inherited is not null };
         }
 
-        // A gateway that cannot open its second port must not block the first one.
+        // Store the sockets only after all have opened, so that a failed start doesn't keep a port occupied.
         foreach (Listener listener in _listeners.Values.Where(static l => !l.IsKept))
         {
             try
@@ -62,7 +62,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
         }
     }
 
-    /// <summary>Accepts connections.</summary>
+    /// <summary>Starts or resumes accepting connections.</summary>
     public void Resume()
     {
         lock (_lock)
@@ -74,8 +74,8 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
         }
     }
 
-    /// <summary>Accepts no more connections.</summary>
-    /// <returns>Completes when all accepted connections are closed.</returns>
+    /// <summary>Stops accepting connections.</summary>
+    /// <returns>A task that completes when all accepted connections have closed.</returns>
     public Task PauseAsync()
     {
         lock (_lock)
@@ -90,7 +90,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
         }
     }
 
-    /// <summary>Notices the end of each connection. It must be the first middleware of a port.</summary>
+    /// <summary>Tracks when connections close. Must be the first connection middleware on each port.</summary>
     public ConnectionDelegate Track(ConnectionDelegate next) =>
         async connection =>
         {
@@ -128,7 +128,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
                 needsIPv4 ? new IPEndPoint(IPAddress.Any, address.Port) : address
             );
 
-            // Connections have the options of the socket that has accepted them. Without these, a silent stream to a lost client never ends.
+            // Accepted sockets inherit these options. Without keep-alives, an idle stream to a dead client would stay open forever.
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, KeepAliveSeconds);
             socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, KeepAliveSeconds);
@@ -148,7 +148,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
         }
     }
 
-    // Returns null after a pause, and if the client has already left.
+    // Returns null if the ports were paused or the client has already disconnected.
     private async ValueTask<ConnectionContext?> TryAcceptAsync(Socket listener, CancellationToken closed)
     {
         await Volatile.Read(ref _resumed).Task.WaitAsync(closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

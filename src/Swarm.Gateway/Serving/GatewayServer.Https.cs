@@ -25,7 +25,7 @@ internal sealed partial class GatewayServer
 
     private async Task ServeHttpAsync(HttpContext context, RequestDelegate next)
     {
-        // Until the certificates are known, the gateway cannot know which requests need HTTPS.
+        // Until the certificates have loaded, the gateway can't tell which requests require HTTPS.
         bool isLoaded = _certificates.Loaded.IsCompleted;
         RequestDelegate forward = _routesLoaded.IsCompleted ? next : GatewayTraffic.WritePageAsync;
         HttpRequest request = context.Request;
@@ -49,13 +49,14 @@ internal sealed partial class GatewayServer
         }
         else if (host?.Certificate is not null && HasReturned(request))
         {
-            // A redirect would make the client repeat its request forever. Clients can forge the headers, so no task may get this request.
+            // Redirecting would loop forever. Flag the request as a loop rather than sending it to a task, because the headers could be
+            // spoofed.
             context.Items[LoopName] = true;
             await forward(context);
         }
         else if (host?.Certificate is not null)
         {
-            // A client that uses the default port can be behind a router that translates both ports.
+            // A client using the default port may be going through a router that maps both ports, so redirect to the default HTTPS port.
             HostString target =
                 request.Host.Port is null or 80 || options.HttpsEndPoint.Port == 443
                     ? new(request.Host.Host)
@@ -72,7 +73,7 @@ internal sealed partial class GatewayServer
         }
     }
 
-    // The response is valid only for the account of the cluster. So the gateway can respond to each token (RFC 8555, section 8.3).
+    // It is safe to answer any token, because the response is valid only for the cluster's ACME account (RFC 8555, section 8.3).
     private string? FindChallengeResponse(string path) =>
         path.StartsWith(ChallengePath, StringComparison.Ordinal)
         && _certificates.Thumbprint is { Length: > 0 } thumbprint

@@ -7,12 +7,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>The limits for headers, connections and requests.</summary>
+/// <summary>Enforces header, connection and request limits.</summary>
 internal sealed partial class GatewayServer
 {
     private const int MaxHeaders = 500;
 
-    // These values follow Caddy and Traefik.
+    // These limits are modeled on Caddy and Traefik.
     private void SetLimits(KestrelServerLimits limits)
     {
         limits.KeepAliveTimeout = options.IdleTimeout;
@@ -22,7 +22,7 @@ internal sealed partial class GatewayServer
         limits.MaxRequestHeaderCount = MaxHeaders;
         limits.MaxRequestBodySize = null;
 
-        // Streams can pause in both directions. A client that keeps many slow requests open loses its own oldest ones.
+        // Streams can go idle in either direction. The quotas handle a client that hoards slow requests by aborting its oldest ones.
         limits.MinRequestBodyDataRate = null;
         limits.MinResponseDataRate = null;
     }
@@ -37,7 +37,7 @@ internal sealed partial class GatewayServer
 
     private async Task LimitRequestsAsync(HttpContext context, RequestDelegate next)
     {
-        // Kestrel reuses the context for the next request. So it must not be aborted after this method has returned.
+        // Kestrel reuses the context for the next request, so it must not be aborted after this method returns.
         using var excess = new CancellationTokenSource();
         await using CancellationTokenRegistration abort = excess.Token.Register(context.Abort);
         var client = new IPEndPoint(ClientHeaders.GetAddress(context) ?? IPAddress.Any, 0);
@@ -62,7 +62,7 @@ internal sealed partial class GatewayServer
         }
         catch (ObjectDisposedException)
         {
-            // It has just ended by itself.
+            // The connection or request has already completed.
         }
     }
 }

@@ -5,13 +5,13 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>Stops requests that return to the gateway again and again.</summary>
+/// <summary>Detects and rejects requests that loop through the gateway.</summary>
 internal sealed partial class GatewayServer
 {
     private static int CountHops(HttpRequest request) =>
         request.Headers[LoopHeader].ToString().Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName);
 
-    // A task that copies the headers into a request for another service uses another host name.
+    // Compare hosts to rule out a task that merely copied the headers into a request to another service.
     private static bool HasReturned(HttpRequest request) =>
         CountHops(request) > 0
         && string.Equals(

@@ -10,19 +10,19 @@ using Swarm.Gateway.Proxying;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>Stops without failed requests, and starts with the last routes and certificates.</summary>
+/// <summary>Handles graceful shutdown, and restores saved routes and certificates at startup.</summary>
 internal sealed partial class GatewayServer
 {
-    // In this time, an accepted connection can send its request, and short requests end.
+    // Gives accepted connections time to send their requests, and short requests time to finish.
     private static readonly TimeSpan PauseTime = TimeSpan.FromSeconds(2);
 
-    // The time for the last requests, after the gateway has stopped to accept connections.
+    // How long the remaining requests have to finish after the gateway stops accepting connections.
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(3);
 
-    // A gateway that gets no state, for example on a locked manager, responds with its error page after this time.
+    // How long to wait for state before serving the error page. It may never arrive, for example on a locked manager.
     private static readonly TimeSpan MaxStartPause = TimeSpan.FromSeconds(30);
 
-    // After a long stop, the port of a saved task can belong to another service. So the leader gets this time to send the current tasks.
+    // How long to wait for the leader before using saved routes. After a long outage, a saved task's port may belong to another service.
     private static readonly TimeSpan LeaderTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
 
@@ -36,7 +36,7 @@ internal sealed partial class GatewayServer
         {
             if (_ports.IsPaused)
             {
-                // The response announces the end of the connection. So the client does not send a request while it closes.
+                // Announce the close in the response, so that the client doesn't send another request on a closing connection.
                 context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
             }
 
@@ -49,7 +49,7 @@ internal sealed partial class GatewayServer
         }
     }
 
-    // The next process starts only after this one. So this one serves new clients as long as it waits for a slow request.
+    // The next process can't start until this one exits, so keep serving new clients while slow requests drain.
     private async Task WaitForRequestsAsync(CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(options.StopTimeout, time);
@@ -80,7 +80,7 @@ internal sealed partial class GatewayServer
         }
     }
 
-    // The clients that have waited during a restart must not get the error page.
+    // Wait for state first, so that clients that queued during a restart don't get the error page.
     private async Task AcceptWhenReadyAsync(CancellationToken stopping)
     {
         if (_ports.AreInherited)
@@ -131,7 +131,7 @@ internal sealed partial class GatewayServer
         }
     }
 
-    // The node has its key long before its start ends.
+    // Poll for the key, which is available long before the node finishes starting.
     private async Task<ByteString?> WaitForKeyAsync(GatewayStorage node, CancellationToken stop)
     {
         var delay = new ExponentialBackoff(time, TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(200));

@@ -26,7 +26,7 @@ using Yarp.ReverseProxy.Transforms;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>The web server of a gateway. It listens before the node starts, and stops before the node.</summary>
+/// <summary>The gateway's web server. It starts listening before the node starts, and stops before the node does.</summary>
 internal sealed partial class GatewayServer(
     SwarmGatewayOptions options,
     SwarmClient client,
@@ -46,7 +46,8 @@ internal sealed partial class GatewayServer(
 
     private static readonly TimeSpan LimitLogInterval = TimeSpan.FromMinutes(1);
 
-    // A worker can wait long for its label. An empty list of services would cause the status 404.
+    // Effectively infinite: a worker may wait a long time for its gateway label, and timing out with an empty service list would produce
+    // 404s.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromDays(30);
 
     private readonly GatewayCertificates _certificates = new(client.Invoker, time, loggers.CreateLogger<GatewayServer>());
@@ -58,7 +59,7 @@ internal sealed partial class GatewayServer(
     private readonly RequestRecorder _recorder = new(options.AccessLog, time, loggers, meters);
     private readonly ConnectionQuota _connections = new(options.PossibleConnections);
 
-    // With HTTP/2, one connection of a client can need 100 connections to tasks.
+    // Requests need a separate quota, because one HTTP/2 client connection can fan out to 100 task connections.
     private readonly ConnectionQuota _requests = new(options.PossibleConnections);
     private long _limitLoggedAt;
     private Task _following = Task.CompletedTask;
@@ -67,8 +68,8 @@ internal sealed partial class GatewayServer(
     private Task _routesLoaded = Task.CompletedTask;
     private WebApplication? _app;
 
-    // An address in use must not leave a new cluster, or interrupt a node that has started.
-    // The gateway must also have its ports before the node reserves the published ports of services.
+    // Bind before the node starts, so that a port conflict neither leaves a new cluster behind nor interrupts a running node. The gateway
+    // must also hold its ports before the node reserves published service ports.
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _ports.Open((options.HttpEndPoint, "--gateway-http"), (options.HttpsEndPoint, "--gateway-https"));
@@ -76,7 +77,7 @@ internal sealed partial class GatewayServer(
         _saving = KeepStateAsync(_app.Services.GetRequiredService<GatewayConfigProvider>(), _stop.Token);
         _accepting = AcceptWhenReadyAsync(_stopping.Token);
 
-        // If the host stops during its start, this is no error.
+        // Ignore the token, so that stopping the host during startup isn't treated as an error.
         return _app.StartAsync(CancellationToken.None);
     }
 
@@ -126,7 +127,7 @@ internal sealed partial class GatewayServer(
         _recorder.Dispose();
     }
 
-    // Request.Host throws for wrong Punycode. The transforms of YARP read it, too.
+    // Reject invalid Punycode early: it makes Request.Host throw, and YARP's transforms read that property.
     private static Task RejectWrongRequestAsync(HttpContext context, RequestDelegate next)
     {
         try
@@ -138,7 +139,7 @@ internal sealed partial class GatewayServer(
             return RejectAsync(context, StatusCodes.Status400BadRequest);
         }
 
-        // With such a port, .NET would send the address of the task as a second header Host.
+        // With an invalid port, .NET would send the task's address as a second Host header.
         HostString host = context.Request.Host;
         if (host.Value?.Length > host.Host.Length && host.Port is not (>= 0 and <= IPEndPoint.MaxPort))
         {
@@ -156,7 +157,7 @@ internal sealed partial class GatewayServer(
         return Task.CompletedTask;
     }
 
-    // Browsers report a stream of events as open only after its headers. YARP would send them with the first event.
+    // Browsers don't report an event stream as open until its headers arrive, but YARP would hold them until the first event.
     private static async ValueTask SendHeadersOfStreamAsync(ResponseTransformContext transform)
     {
         HttpContext context = transform.HttpContext;
@@ -165,7 +166,7 @@ internal sealed partial class GatewayServer(
             && !HttpMethods.IsHead(context.Request.Method)
             && !HttpMethods.IsConnect(context.Request.Method);
 
-        // An error of gRPC has only headers, and they must end the stream.
+        // Don't flush a gRPC trailers-only error, whose headers must also end the stream.
         if (isStream && !context.Response.Headers.ContainsKey("grpc-status"))
         {
             await context.Response.Body.FlushAsync(CancellationToken.None);
@@ -187,7 +188,8 @@ internal sealed partial class GatewayServer(
         }
         else
         {
-            // The advice in the log of service discovery is wrong for a gateway. The certificates report problems with the managers.
+            // Omit the logger, because service discovery's advice doesn't apply to a gateway. GatewayCertificates already reports problems
+            // reaching the managers.
             services.AddSingleton<ISwarmEndpoints>(_ => new SwarmEndpoints(
                 client,
                 new SwarmEndpointsOptions { StartTimeout = StartTimeout },
@@ -213,7 +215,7 @@ internal sealed partial class GatewayServer(
                 kestrel.AddServerHeader = false;
                 SetLimits(kestrel.Limits);
 
-                // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
+                // Latin-1 maps each byte to one character, so headers in any encoding pass through unchanged.
                 kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
                 kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
                 kestrel.Listen(options.HttpEndPoint, listen =>
@@ -250,7 +252,7 @@ internal sealed partial class GatewayServer(
         return app;
     }
 
-    // The host of the node handles the signals.
+    // Shutdown signals are handled by the node's host.
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

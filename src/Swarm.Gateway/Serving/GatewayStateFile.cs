@@ -12,17 +12,18 @@ using Swarm.Unix.Internal;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// What a gateway needs to start without a leader. Its parts never change, so equal references mean an equal state. The next version reads
-/// it as JSON: do not rename its properties, or those of its parts.
+/// The state that a gateway needs to start without a leader. Its members are never mutated, so they can be compared by reference. Later
+/// versions read it from JSON, so don't rename any properties, including nested ones.
 /// </summary>
-/// <param name="Certificates">A <see cref="Api.Ext.HostChanges"/> with all host names.</param>
-/// <param name="Routes">The published services, the oldest first.</param>
-/// <param name="ScaledToZero">The ids of the services whose requests wait for a task.</param>
+/// <param name="Certificates">A serialized <see cref="Api.Ext.HostChanges"/> containing all hosts.</param>
+/// <param name="Routes">The published services, oldest first.</param>
+/// <param name="ScaledToZero">The IDs of the services that can scale to zero, whose requests wait for a task to start.</param>
 internal sealed record GatewayState(byte[] Certificates, SavedRoute[] Routes, string[] ScaledToZero);
 
 /// <summary>
-/// Stores the state of a gateway, encrypted with AES-GCM. The key is derived from the private key of the node. So the file is protected like
-/// that key, also on a locked manager, and is useless in another cluster. A problem with the file never stops the gateway. Not thread-safe.
+/// Persists gateway state, encrypted with AES-GCM using a key derived from the node's private key. The file is therefore as well protected
+/// as that key, even on a locked manager, and is useless in another cluster. File errors never stop the gateway. This class is not
+/// thread-safe.
 /// </summary>
 internal sealed class GatewayStateFile(GatewayStorage storage, ILogger logger)
 {
@@ -34,7 +35,7 @@ internal sealed class GatewayStateFile(GatewayStorage storage, ILogger logger)
     private (GatewayState? State, ByteString Key)? _written;
     private bool _hasFailed;
 
-    /// <summary>Reads the state. Null if there is no usable one.</summary>
+    /// <summary>Reads the state, or returns null if the file is missing or unreadable.</summary>
     public GatewayState? Read(ByteString nodeKey)
     {
         try
@@ -49,7 +50,7 @@ internal sealed class GatewayStateFile(GatewayStorage storage, ILogger logger)
         }
     }
 
-    /// <summary>Writes the state if it, or the key of the node, has changed. Null deletes the file.</summary>
+    /// <summary>Writes the state if it or the node key has changed. Passing null deletes the file.</summary>
     public void Write(GatewayState? state)
     {
         if (storage.GetNodeKey() is not { } key || _written == (state, key))

@@ -11,18 +11,18 @@ using Yarp.ReverseProxy.Model;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// Decides when a request goes to a task. It counts the requests for automatic scaling, and holds them while a service starts from zero
-/// replicas. If a task accepts no connection, the request goes to another task. Thread-safe.
+/// Dispatches requests to tasks. It counts requests for autoscaling, holds them while a service scales up from zero, and retries on another
+/// task after a connection failure. This class is thread-safe.
 /// </summary>
 internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
 {
-    /// <summary>The maximum time for which a request waits for a task.</summary>
+    /// <summary>The maximum time that a request waits for a task.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
     private const int MaxWaiting = 10_000;
     private const int MaxFailedTasks = 3;
 
-    // The saved routes can have tasks that have ended since. The leader usually corrects them within this time.
+    // Saved routes may point to tasks that have since stopped. The leader usually sends current routes within this time.
     private static readonly TimeSpan _restoreTime = TimeSpan.FromSeconds(10);
 
     private static readonly string Page = """
@@ -46,10 +46,10 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     private bool _hasMeasured;
     private long? _restoredAt;
 
-    /// <summary>Gets the ids of the services that can scale to zero, for <see cref="Restore"/>.</summary>
+    /// <summary>Gets the IDs of the services that can scale to zero, for <see cref="Restore"/>.</summary>
     public string[] ScaledToZero => _scaledToZero;
 
-    /// <summary>Responds that no task runs.</summary>
+    /// <summary>Writes the 503 page shown when no task is available.</summary>
     public static Task WritePageAsync(HttpContext context)
     {
         HttpResponse response = context.Response;
@@ -60,7 +60,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         return response.WriteAsync(Page);
     }
 
-    /// <summary>Lets the requests of these services wait for a task, until the agent provides the current list.</summary>
+    /// <summary>Treats the given services as scale-to-zero until the agent provides the current list.</summary>
     public void Restore(string[] scaledToZero)
     {
         lock (_lock)
@@ -122,16 +122,17 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         return Task.FromResult<IReadOnlyDictionary<string, ServiceTraffic>>(traffic);
     }
 
-    /// <summary>Lets the waiting requests check their services again.</summary>
+    /// <summary>Wakes waiting requests so that they recheck their service.</summary>
     public void Notify() => Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
 
-    /// <summary>Processes a request in the pipeline of YARP, before a task is selected.</summary>
+    /// <summary>Processes a request in the YARP pipeline, before load balancing.</summary>
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         string id = context.GetEndpoint()!.Metadata.GetRequiredMetadata<PublishedService>().Id;
         Clients? clients;
 
-        // A request counts before it reads the settings. So a measurement that closes the service includes it, or the request waits.
+        // Count the request before reading the scaling state. If a concurrent measurement closes the service, either it sees this request
+        // or the request waits.
         lock (_lock)
         {
             if (!_clients.TryGetValue(id, out clients))
@@ -211,7 +212,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                     return false;
                 }
 
-                // Without a health check, a task is RUNNING before it listens. And the last task of a service can have just stopped.
+                // Back off and retry: a task without a health check is RUNNING before it starts listening, or the service's last task may
+                // have just stopped.
                 failed = null;
                 delay = delay ?? new ExponentialBackoff(time, TimeSpan.FromMilliseconds(50), TimeSpan.FromSeconds(1));
                 await Task.Delay(delay.Next(), time, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -234,7 +236,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 return true;
             }
 
-            // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
+            // If the container isn't listening yet, Docker's port proxy still accepts the connection and then closes it.
             bool mayBeTooEarly = isStarting && error.Error == ForwarderError.Request;
             bool canRepeat = ConnectionFailurePolicy.IsConnectionFailure(error) || (mayBeTooEarly && IsIdempotent(context));
             if (!canRepeat)
@@ -306,7 +308,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         return waiting.IsCompletedSuccessfully;
     }
 
-    // Call this method under the lock.
+    // The caller must hold the lock.
     private void RemoveIfUnused(string id, Clients clients)
     {
         if (clients.Open == 0 && !_scaled.ContainsKey(id))
@@ -315,15 +317,15 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         }
     }
 
-    /// <summary>The requests of one service. The two flags are true if it happened since the previous measurement.</summary>
+    /// <summary>Request activity for one service. The two flags cover the period since the last measurement.</summary>
     private sealed class Clients
     {
         public int Open { get; set; }
 
-        /// <summary>The open requests that pass through a balancer now. Its node reports their connections.</summary>
+        /// <summary>The number of open requests going through a node load balancer, which already reports their connections.</summary>
         public int CountedByNodes { get; set; }
 
-        /// <summary>The requests on their way to a task.</summary>
+        /// <summary>The requests currently being forwarded to a task.</summary>
         public HashSet<IReverseProxyFeature> Forwarded { get; } = [];
 
         public int Waiting { get; set; }

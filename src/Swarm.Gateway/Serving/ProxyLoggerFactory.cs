@@ -5,7 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// Shortens what YARP logs about a failed request. Strangers cause such errors, and each has a stack trace of several kilobytes. Thread-safe.
+/// Strips the stack traces from YARP's failed-request logs, because any client can trigger them and each is several kilobytes long. This
+/// class is thread-safe.
 /// </summary>
 internal sealed class ProxyLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 {

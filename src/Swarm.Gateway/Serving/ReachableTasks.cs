@@ -7,8 +7,8 @@ using Yarp.ReverseProxy.Model;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// Knows which tasks this gateway cannot reach. The managers may still reach them, or may be unreachable themselves. Such a task gets requests
-/// again only after it has accepted a test connection. So no client waits for this test. Thread-safe.
+/// Tracks the tasks that this gateway can't reach, since the managers may still reach them or be unreachable themselves. A task returns to
+/// rotation once a probe connects. Probes run in the background so that new requests don't wait. This class is thread-safe.
 /// </summary>
 internal sealed class ReachableTasks(TimeProvider time, TaskConnector connector)
 {
@@ -17,10 +17,10 @@ internal sealed class ReachableTasks(TimeProvider time, TaskConnector connector)
     private readonly Lock _lock = new();
     private readonly ConditionalWeakTable<DestinationState, Probe> _probes = new();
 
-    /// <summary>Records that a task has accepted no connection.</summary>
+    /// <summary>Records a failure to connect to a task.</summary>
     public void Exclude(DestinationState task) => _probes.GetOrCreateValue(task).HasFailed = true;
 
-    /// <summary>Selects the tasks for a new request, and tests the others in the background. If all have failed, it selects all.</summary>
+    /// <summary>Returns the reachable tasks and probes the others in the background. If none is reachable, returns all of them.</summary>
     public IReadOnlyList<DestinationState> Select(IReadOnlyList<DestinationState> tasks, bool areBalancers)
     {
         if (tasks.Count == 1 || !tasks.Any(HasFailed))
@@ -37,8 +37,10 @@ internal sealed class ReachableTasks(TimeProvider time, TaskConnector connector)
         return reachable.Length > 0 ? reachable : tasks;
     }
 
-    /// <summary>Selects the task for a request that has failed. It tests all at once, because each one can take the complete timeout.</summary>
-    /// <returns>The first task that accepts a connection, or none. The only task needs no test.</returns>
+    /// <summary>
+    /// Selects a task on which to retry a failed request. Tasks are probed concurrently, because each probe can take the full timeout.
+    /// </summary>
+    /// <returns>The first task to accept a connection, or an empty list. A sole candidate is returned without probing.</returns>
     public async Task<IReadOnlyList<DestinationState>> FindAsync(IReadOnlyList<DestinationState> tasks, bool areBalancers)
     {
         if (tasks.Count == 1)

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>Records each request of a gateway in a metric, and in the access log. Thread-safe.</summary>
+/// <summary>Records metrics and access log entries for gateway requests. This class is thread-safe.</summary>
 internal sealed class RequestRecorder : IDisposable
 {
     private const string AccessCategory = "Swarm.Gateway.Access";
@@ -54,7 +54,7 @@ internal sealed class RequestRecorder : IDisposable
 
     public void Dispose() => _ownMeter?.Dispose();
 
-    // A client that leaves is no error of the service.
+    // Don't count a client disconnect as a service error.
     private static int GetStatus(HttpContext context, bool hasThrown)
     {
         if (context.Response.HasStarted)
@@ -72,7 +72,7 @@ internal sealed class RequestRecorder : IDisposable
 
     private void Record(HttpContext context, int status, TimeSpan duration)
     {
-        // Strangers select the host name and the path. So neither is a label.
+        // The host and path are client-controlled, so they aren't used as metric tags.
         string service = context.GetEndpoint()?.Metadata.GetMetadata<PublishedService>()?.Name ?? "";
         _requests.Record(duration.TotalSeconds, new("service", service), new("status", status));
         if (_accessLog?.IsEnabled(LogLevel.Information) != true)
@@ -80,7 +80,7 @@ internal sealed class RequestRecorder : IDisposable
             return;
         }
 
-        // The query can contain tokens.
+        // Omit the query, which may contain tokens.
         HttpRequest request = context.Request;
         string target = $"{request.Scheme}://{request.Headers.Host}{request.Path.ToUriComponent()}";
         string client = ClientHeaders.GetAddress(context)?.ToString() ?? "-";

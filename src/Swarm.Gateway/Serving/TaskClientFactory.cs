@@ -5,15 +5,15 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.Gateway.Serving;
 
-/// <summary>Creates the HTTP clients that connect a gateway to the tasks. Each service has its own client. Thread-safe.</summary>
+/// <summary>Creates the per-service HTTP clients that the gateway uses to reach tasks. This class is thread-safe.</summary>
 internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClientFactory
 {
     private const int MaxResponseHeadersKiB = 1024;
 
-    // For automatic scaling, balancers count an idle connection of the gateway as a client.
+    // Kept short because load balancers count idle gateway connections as clients for autoscaling.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
 
-    // A balancer selects a task only for a new connection. Requests in progress continue after this time.
+    // Kept short because a load balancer picks a task per connection. In-flight requests are not interrupted.
     private static readonly TimeSpan BalancedLifetime = TimeSpan.FromMilliseconds(100);
 
     // YARP does not compare the metadata.

@@ -6,19 +6,19 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// Connects to a task. A balancer selects another task for each connection, also one that it cannot reach. So there, further attempts start
-/// while the first one waits, and the first connection is used, as in RFC 8305. Thread-safe.
+/// Connects to tasks. A load balancer picks a different task for each connection, possibly an unreachable one, so attempts through it are
+/// staggered and raced, as in Happy Eyeballs (RFC 8305). This class is thread-safe.
 /// </summary>
-/// <param name="open">Makes one attempt.</param>
+/// <param name="open">A function that makes a single connection attempt.</param>
 internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, CancellationToken, Task<Stream>> open)
 {
-    /// <summary>The time after which an address counts as unreachable.</summary>
+    /// <summary>The connect timeout, after which an address is considered unreachable.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private const int MaxAttempts = 20;
     private static readonly TimeSpan AttemptDelay = Timeout / MaxAttempts;
 
-    // An open connection can carry a long stream, so it survives a longer interruption than a new one.
+    // Longer than the connect timeout, because an established connection may be carrying a long-lived stream.
     private static readonly TimeSpan LostTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Opens one TCP connection.</summary>
@@ -37,7 +37,7 @@ internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, Cancell
         }
     }
 
-    /// <summary>Connects to a task or a balancer. The caller cancels the call after <see cref="Timeout"/>.</summary>
+    /// <summary>Connects to a task or load balancer. The caller is responsible for enforcing <see cref="Timeout"/>.</summary>
     public async Task<Stream> ConnectAsync(DnsEndPoint address, bool isBalancer, CancellationToken cancellationToken)
     {
         if (!isBalancer)

@@ -2,13 +2,13 @@
 namespace Swarm.Gateway.Serving;
 
 /// <summary>
-/// A connection to a task with HTTP/1.1. A task can reject an upload and close the connection while the gateway still sends. .NET reads a
-/// response only after it has sent the complete request. So this stream discards the rest of the request, and the client gets the response.
+/// Wraps an HTTP/1.1 connection to a task. A task may reject an upload and close the connection midway, but .NET reads the response only
+/// after sending the whole request. This stream discards the remaining writes so that the client still gets the response.
 /// </summary>
 /// <param name="inner">The connection.</param>
 internal sealed class TaskStream(Stream inner, TimeProvider time) : Stream
 {
-    // A request without an end must notice a task that has died.
+    // Stop discarding eventually, or an endless upload would never notice that the task has died.
     private static readonly TimeSpan MaxDiscardTime = TimeSpan.FromMinutes(1);
 
     private long? _failedAt;

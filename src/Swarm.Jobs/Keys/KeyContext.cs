@@ -4,10 +4,8 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>
-/// The key that this host owns. A class that was added with <c>AddKeyedWork</c> can request it in its constructor. Thread-safe.
-/// </summary>
-/// <remarks>A unit test can create this object. It then keeps its checkpoint in memory.</remarks>
+/// <summary>Represents a key owned by this host. Inject it into a class registered with <c>AddKeyedWork</c>. Thread-safe.</summary>
+/// <remarks>Unit tests can create an instance directly, in which case checkpoints are kept in memory.</remarks>
 /// <param name="checkpoint">The last checkpoint.</param>
 public sealed class KeyContext(string key, long fencingToken = 1, string checkpoint = "")
 {
@@ -18,27 +16,30 @@ public sealed class KeyContext(string key, long fencingToken = 1, string checkpo
     /// <summary>Gets the key.</summary>
     public string Key { get; } = key;
 
-    /// <summary>Gets the fencing token. Each new owner of the key has a higher token, also after the key was removed and added again.</summary>
+    /// <summary>Gets the fencing token, which increases with each new owner, even if the key is removed and added again.</summary>
     public long FencingToken { get; } = fencingToken;
 
-    /// <summary>Gets the last checkpoint of this or an earlier owner. Empty if there is none.</summary>
+    /// <summary>Gets the latest checkpoint saved by this or a previous owner, or an empty string if there is none.</summary>
     public string Checkpoint { get; private set; } = checkpoint;
 
     /// <summary>
-    /// Gets whether this host still owns the key. It reads the clock, so it is also right just after a pause of the process, before the token is
-    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// Gets whether this host still owns the key. This checks the clock, so it is accurate right after a process pause, even before the
+    /// token is canceled. If true, no other host can take over for a third of the lease duration (2 s by default), unless an operator
+    /// intervenes.
     /// </summary>
-    /// <remarks>Always true for an object that a unit test has created.</remarks>
+    /// <remarks>Always true for an instance created by a unit test.</remarks>
     public bool IsHeld => Holder?.Run.IsHeld ?? true;
 
     internal (ClaimRun Run, ClaimRunner Runner)? Holder { get; init; }
 
-    /// <summary>Stores a checkpoint for the next owner. This also works after the stop request, as long as this host owns the key.</summary>
-    /// <param name="checkpoint">A text of at most 4,096 bytes, such as the position in a stream.</param>
-    /// <param name="cancellationToken">Ends the wait. The change can still be stored.</param>
-    /// <returns>Completes when a quorum has stored the change.</returns>
-    /// <exception cref="ArgumentException">The text is too long.</exception>
-    /// <exception cref="Core.SwarmException">FailedPrecondition: this host no longer owns the key. Unavailable: no leader has responded for 10 s.</exception>
+    /// <summary>Saves a checkpoint for the next owner. Works even after a stop request, as long as this host owns the key.</summary>
+    /// <param name="checkpoint">A string of at most 4,096 bytes, such as a stream position.</param>
+    /// <param name="cancellationToken">Cancels the call. The checkpoint may still be committed.</param>
+    /// <returns>A task that completes when the checkpoint is committed.</returns>
+    /// <exception cref="ArgumentException">The checkpoint is too long.</exception>
+    /// <exception cref="Core.SwarmException">
+    /// FailedPrecondition: this host no longer owns the key. Unavailable: no leader responded within 10 s.
+    /// </exception>
     public async Task SaveCheckpointAsync(string checkpoint, CancellationToken cancellationToken = default)
     {
         ByteString data = ClaimArguments.ToData(checkpoint);

@@ -4,15 +4,15 @@ namespace Swarm.Jobs;
 /// <summary>The host that owns a key. Immutable.</summary>
 public sealed record KeyOwner
 {
-    /// <summary>Gets the id of its node.</summary>
+    /// <summary>Gets the owner's node id.</summary>
     public string NodeId { get; init; } = "";
 
-    /// <summary>Gets the name of its node.</summary>
+    /// <summary>Gets the owner's host name.</summary>
     public string Hostname { get; init; } = "";
 
-    /// <summary>Gets the host name or IP address at which other nodes reach it, without a port.</summary>
+    /// <summary>Gets the host name or IP address that other nodes use to reach the owner, without a port.</summary>
     public string Address { get; init; } = "";
 
-    /// <summary>Gets whether it is this host.</summary>
+    /// <summary>Gets whether this host is the owner.</summary>
     public bool IsLocal { get; init; }
 }

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Swarm.Jobs;
 
-/// <summary>Rejects HTTP requests for a key that does not run on this host. The caller had an old copy of the owners, and tries again.</summary>
+/// <summary>Rejects HTTP requests for keys that are not running on this host, so that callers with a stale owner cache retry.</summary>
 internal sealed class KeyOwnerCheck(ClaimRunner runner) : IStartupFilter
 {
     public Action<IApplicationBuilder> Configure(Action<IApplicationBuilder> next) => app => next(app.Use(CheckAsync));

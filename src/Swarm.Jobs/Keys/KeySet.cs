@@ -8,7 +8,7 @@ namespace Swarm.Jobs;
 internal sealed class KeySet<TWork>(string work, ClaimRunner runner, SwarmNode node) : IKeySet<TWork>
     where TWork : class
 {
-    // The outbox has a limit, and other callers need it, too.
+    // The outbox is bounded, so leave room for other callers.
     private const int MaxCallsInFlight = 5 * ClaimLimits.MaxBatch;
 
     public Task AddAsync(string key, CancellationToken cancellationToken = default) =>

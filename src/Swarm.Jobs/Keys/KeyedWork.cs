@@ -8,24 +8,24 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>Runs a hosted service for each key of this host. Leader-only work has one key.</summary>
-/// <param name="id">The id of the work.</param>
-/// <param name="options">Valid options.</param>
-/// <param name="runAsync">Runs the code of the application, until it ends or until the token of the run is cancelled.</param>
+/// <summary>Runs a hosted service for each key that this host owns. Leader-only work has a single key.</summary>
+/// <param name="id">The work id.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="runAsync">Runs the application code until it completes or the run is canceled.</param>
 internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimRun, ClaimRunner, Task> runAsync)
     : ClaimWork(new WorkOffer { Work = id, Shards = (uint)options.Shards })
 {
-    // After this time, earlier failures no longer make the backoff longer.
+    // Running for this long resets the backoff.
     private static readonly TimeSpan StableTime = TimeSpan.FromMinutes(10);
 
-    // A host that stops gives away its keys in portions. Slow keys must not use up its time.
+    // A stopping host hands over its keys in batches. Slow keys must not exhaust its shutdown timeout.
     private static readonly TimeSpan MaxHandoverTime = TimeSpan.FromSeconds(3);
 
     public override TimeSpan ShutdownGrace => Rules.HasManyKeys ? MaxHandoverTime : TimeSpan.Zero;
 
     public override int MaxStarting => options.MaxStarting;
 
-    /// <summary>Runs a hosted service in a scope of its own, in which it can request a context.</summary>
+    /// <summary>Runs a hosted service in a new scope that provides the context.</summary>
     public static async Task RunServiceAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T, TContext>(
         IServiceProvider services,
         TContext context,
@@ -67,14 +67,14 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
         }
         catch (OperationCanceledException) when (run.Stop is not null)
         {
-            // This is the usual end after a stop request.
+            // Expected after a stop request.
         }
         catch (Exception e) when (e is not ClaimLostException)
         {
             uint failures = time.GetElapsedTime(started) < StableTime ? run.Claim.Failures + 1 : 1;
             TimeSpan backoff = ExponentialBackoff.GetDelay(options.RestartDelay, options.MaxRestartDelay, (int)failures);
 
-            // Some libraries report a cancellation with an exception of their own. That must not delay the next owner.
+            // Some libraries throw a custom exception on cancellation, which must not delay the next owner.
             TimeSpan delay = run.Stop is null ? backoff : TimeSpan.Zero;
             return await runner.ReportFailureAsync(run, () =>
             {

@@ -1,23 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>Options for work that was added with <c>AddKeyedWork</c>. They are named options, with the name of the work. Not thread-safe.</summary>
+/// <summary>Options for work registered with <c>AddKeyedWork</c>. These are named options, keyed by work name. Not thread-safe.</summary>
 public sealed class KeyedWorkOptions
 {
-    /// <summary>Gets or sets the number of fixed keys: "0", "1" and so on. <see cref="ShardKey.Of"/> finds the shard of an item.</summary>
-    /// <value>Default: 0, so the application adds and removes keys. At most 10,000. To change the number, use a new name for the work.</value>
+    /// <summary>
+    /// Gets or sets the number of fixed keys ("0", "1" and so on). Use <see cref="ShardKey.Of"/> to map an item to its shard.
+    /// </summary>
+    /// <value>
+    /// Default: 0, which lets the application add and remove keys. At most 10,000. To change the shard count, rename the work.
+    /// </value>
     public int Shards { get; set; }
 
-    /// <summary>Gets or sets how many keys start on one host at the same time. A key is starting until its <c>StartAsync</c> has returned.</summary>
+    /// <summary>
+    /// Gets or sets how many keys can be starting concurrently on one host. A key counts until its <c>StartAsync</c> completes.
+    /// </summary>
     /// <value>Default: 64. At least 1. After 30 s, a key that is still starting no longer counts, and the health check reports it.</value>
-    /// <remarks>The rate of starts also follows the load of the host.</remarks>
+    /// <remarks>The start rate also adapts to the host's load.</remarks>
     public int MaxStarting { get; set; } = 64;
 
-    /// <summary>Gets or sets the delay after the first exception of a key. It doubles with each failure in a row (exponential backoff).</summary>
+    /// <summary>Gets or sets the restart delay after a key's first failure. It doubles with each consecutive failure.</summary>
     /// <value>Default: 1 s. From 1 ms to <see cref="MaxRestartDelay"/>.</value>
     public TimeSpan RestartDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Gets or sets the longest delay after an exception.</summary>
+    /// <summary>Gets or sets the maximum restart delay.</summary>
     /// <value>Default: 1 minute. At most 366 days.</value>
     public TimeSpan MaxRestartDelay { get; set; } = TimeSpan.FromMinutes(1);
 

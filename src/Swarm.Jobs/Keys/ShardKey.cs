@@ -6,15 +6,18 @@ using System.Text;
 
 namespace Swarm.Jobs;
 
-/// <summary>Finds the shard of an item, for keyed work with <see cref="KeyedWorkOptions.Shards"/>. Thread-safe.</summary>
+/// <summary>Maps items to shards, for keyed work that uses <see cref="KeyedWorkOptions.Shards"/>. Thread-safe.</summary>
 public static class ShardKey
 {
-    /// <summary>Gets the key of the shard to which an item belongs.</summary>
-    /// <param name="item">Any text, such as the id of a device. It is case-sensitive.</param>
+    /// <summary>Gets the shard key for an item.</summary>
+    /// <param name="item">A case-sensitive string, such as a device id.</param>
     /// <param name="shards">The number of shards. At least 1.</param>
     /// <returns>A decimal number from 0 to <paramref name="shards"/> - 1.</returns>
-    /// <remarks>The hash never changes: the first four bytes of the SHA-256 of the UTF-8 text, as an unsigned big-endian number, modulo the shards.</remarks>
-    /// <exception cref="ArgumentOutOfRangeException">The number of shards is below 1.</exception>
+    /// <remarks>
+    /// The hash is stable: the first four bytes of the UTF-8 string's SHA-256, read as an unsigned big-endian integer, modulo the shard
+    /// count.
+    /// </remarks>
+    /// <exception cref="ArgumentOutOfRangeException">The shard count is less than 1.</exception>
     public static string Of(string item, int shards)
     {
         ArgumentNullException.ThrowIfNull(item);

@@ -13,14 +13,18 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderKeyExtensions
 {
     /// <summary>
-    /// Adds a hosted service that runs once for each key, such as a tenant or a device. Each key has at most one owner, and the keys spread over
-    /// the hosts. <see cref="IKeySet{TWork}"/> adds and removes keys. The constructor of the service can request a <see cref="KeyContext"/>.
+    /// Adds a hosted service that runs once per key, such as a tenant or device. Keys are distributed across hosts, and each has at most
+    /// one owner. Use <see cref="IKeySet{TWork}"/> to add and remove keys. The service can inject a <see cref="KeyContext"/>.
     /// </summary>
-    /// <typeparam name="T">A <see cref="BackgroundService"/>, or another hosted service. Each start of a key gets a new object and scope.</typeparam>
-    /// <param name="name">The name of the work: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
-    /// <remarks>If the work of a key throws an exception, it starts again with exponential backoff. If it returns, only its next owner runs it again.</remarks>
-    /// <exception cref="ArgumentException">The name is not valid, or other keyed work has this name or type.</exception>
+    /// <typeparam name="T">
+    /// A <see cref="BackgroundService"/> or other hosted service. A new instance and scope are created each time a key starts.
+    /// </typeparam>
+    /// <param name="name">The case-insensitive work name: 1 to 63 letters, digits, dots, hyphens and underscores.</param>
+    /// <param name="configure">An optional delegate that configures the options.</param>
+    /// <remarks>
+    /// If the service throws, it restarts with exponential backoff. If it completes, it does not run again until the key has a new owner.
+    /// </remarks>
+    /// <exception cref="ArgumentException">The name is invalid, or keyed work with this name or type is already registered.</exception>
     public static ISwarmBuilder AddKeyedWork<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string name,

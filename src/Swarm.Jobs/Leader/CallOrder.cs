@@ -7,20 +7,20 @@ using Swarm.Store;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Rejects a call that arrives after a later call of its host. For example, it would add a key again that the host has removed meanwhile.
-/// Each call names its leadership term, so nothing of this must be stored.
-/// <see cref="HostSessions"/> cannot do this job, because it only records calls that change something. Not thread-safe.
+/// Rejects out-of-order calls from a host, such as a delayed add for a key that it has since removed. Each call carries its leadership
+/// term, so this state need not be persisted. <see cref="HostSessions"/> is not enough, because it records only calls that change
+/// something. Not thread-safe.
 /// </summary>
 internal sealed class CallOrder
 {
     private const int MaxSenderLength = 80;
 
-    // A host has two senders. The others are from its last restarts.
+    // A host has two senders. The rest allow for recent restarts.
     private const int MaxSendersOfNode = 8;
 
     private readonly Dictionary<string, List<(string Sender, ulong Number)>> _lastCalls = new(StringComparer.Ordinal);
 
-    /// <exception cref="SwarmException">The call is late, or is for another leader.</exception>
+    /// <exception cref="SwarmException">The call is out of order or belongs to another term.</exception>
     public void Accept(CallSequence call, string nodeId, ulong term, IStoreReader state)
     {
         ClaimErrors.Require(call.Sender.Length <= MaxSenderLength, "the name of the sender is too long");

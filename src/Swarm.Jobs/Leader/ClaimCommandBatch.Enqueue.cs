@@ -9,7 +9,7 @@ using Uniqueness = Swarm.Api.Ext.ClaimCommand.Types.Uniqueness;
 
 namespace Swarm.Jobs;
 
-// Enqueueing: unique ids, jobs that follow others, and batches.
+// Enqueueing: unique keys, continuations and batches.
 internal sealed partial class ClaimCommandBatch
 {
     private const int MaxTraceParentLength = 64;
@@ -45,7 +45,7 @@ internal sealed partial class ClaimCommandBatch
         };
     }
 
-    // A cancelled job can still run, and a running one can have a successor. Callers mean the newest.
+    // A canceled job may still be running, and a running job may have a successor. Report the state after these pending changes.
     private static State GetEffectiveState(Claim job) =>
         job switch
         {
@@ -82,7 +82,7 @@ internal sealed partial class ClaimCommandBatch
 
             State state = GetEffectiveState(stored);
 
-            // A deleted job stays for a moment, until its followers know of its end.
+            // A deleted job lingers until its continuations have been processed.
             bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
             if (!isDeleted && Keeps(sent, state))
             {
@@ -169,7 +169,7 @@ internal sealed partial class ClaimCommandBatch
 
     private ClaimResult Keep(Claim stored, State state, Uniqueness rule)
     {
-        // This caller needs a whole attempt that begins after its call.
+        // UniqueUntil.Started guarantees a full attempt that starts after this call.
         if (rule == Uniqueness.Started && stored.State == State.Waiting && stored.NodeId.Length + stored.Job.Checkpoint.Length > 0)
         {
             ClaimTransaction.ForgetAttempts(stored);
@@ -245,7 +245,7 @@ internal sealed partial class ClaimCommandBatch
             claim.Job.Batch = batch.Job;
             if (ended is { State: State.Failed or State.Cancelled } && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
             {
-                // It counts instead of the job that it replaces.
+                // Take the replaced job's place in the batch counts.
                 claims.ReturnToBatch(ended);
             }
             else
@@ -342,12 +342,12 @@ internal sealed partial class ClaimCommandBatch
                 "this job follows the end of its own batch, so it would wait for itself"
             );
 
-            // The predecessors of a job of this batch were checked when it was added.
+            // Stop at members of this batch, whose predecessors were checked when they were added.
             predecessor = predecessor.Job.After.Length == 0 || predecessor.Job.Batch == batch ? null : claims.Find(predecessor.Job.After);
         }
     }
 
-    // Otherwise the batch would end before a job that its creator has put into it.
+    // The existing job must join the batch, or the batch could complete before it does.
     private void AddToBatch(Claim existing, ClaimCommand command)
     {
         if (existing.Job.Batch.Length > 0)
@@ -401,7 +401,7 @@ internal sealed partial class ClaimCommandBatch
 
         bool hasChanged = claims.CancelBatch(id);
 
-        // An unrelated job can have taken over the key.
+        // An unrelated job may have reused the key.
         if (
             final is
             { State: State.Waiting or State.Running, Stop: not Stop.Cancel, Job: { WaitsForBatch: true } or { BatchCounts: not null } }

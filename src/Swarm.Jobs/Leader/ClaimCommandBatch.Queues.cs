@@ -6,10 +6,10 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-// The commands that span job kinds: pausing a queue, and everything that follows a rename.
+// Commands that span job kinds: pausing queues and handling renamed kinds.
 internal sealed partial class ClaimCommandBatch
 {
-    // Callers can compute an id from any name of a kind. A host's report always has the stored name.
+    // Callers may use any of a kind's names, whereas host reports always use the stored name.
     private static bool AcceptsAnyName(Action action) =>
         action
             is Action.Get

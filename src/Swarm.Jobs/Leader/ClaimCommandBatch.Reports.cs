@@ -50,7 +50,7 @@ internal sealed partial class ClaimCommandBatch
             return;
         }
 
-        // A report can arrive twice, or after another host has got the claim.
+        // A report can arrive twice, or after the claim has been reassigned.
         if (!IsLastHolder(stored, report))
         {
             return;
@@ -111,7 +111,7 @@ internal sealed partial class ClaimCommandBatch
         int growth = sent.Data.Length - (rules.IsJob ? stored.Job.Checkpoint : stored.Keyed.Checkpoint).Length;
         WorkStatus work = GetWork(stored.Work);
 
-        // The jobs of a full queue must be able to end.
+        // Jobs in a full queue must still be able to finish.
         bool mayGrow = rules.IsJob && !Space.IsOverfull(work.Bytes, claims.Counters.JobBytes);
         if (growth > 0 && !mayGrow && FindByteLimit(work, rules) is { } limit)
         {
@@ -147,7 +147,7 @@ internal sealed partial class ClaimCommandBatch
         claims.Write(stored);
     }
 
-    // During a deployment, only the hosts with the new version can read a new job.
+    // During a deployment, only upgraded hosts may be able to deserialize a new job.
     private bool TryPassOn(Claim stored)
     {
         if (stored.Job.UnreadableBy.Count == MaxUnreadableBy || ClaimRecords.FindLease(claims.Store, stored.LeaseId) is not { } holder)
@@ -190,7 +190,7 @@ internal sealed partial class ClaimCommandBatch
     // Adds the host's measurements to the job's last attempt.
     private JobRun RecordAttempt(Claim claim, JobRun? measured, string stackTrace)
     {
-        // The result can arrive after the end of the lease.
+        // The result can arrive after the lease has expired.
         JobRun attempt = claim.Job.LastRun ??= new();
         attempt.Outcome = Outcome.Running;
         attempt.DurationMs = measured is not null && IsValidDelay(measured.DurationMs) ? measured.DurationMs : 0;
@@ -199,12 +199,12 @@ internal sealed partial class ClaimCommandBatch
         return attempt;
     }
 
-    // Returns what only the history keeps.
+    // Returns the details that are stored only in the history.
     private JobRun RecordUnfinishedAttempt(Claim claim, JobRun? measured, string stackTrace)
     {
         JobRun attempt = RecordAttempt(claim, measured, stackTrace);
 
-        // A job that has no room for its error has none for its attempt. Then only the history has both.
+        // If there was no space for the error, keep the attempt only in the history too.
         bool hasRoom = claim.Error.Length > 0;
         claim.Job.LastRun = hasRoom ? attempt : null;
         return (hasRoom ? new JobRun() : attempt).WithError(ForeignText.CleanLines(measured?.Error ?? ""));
@@ -248,7 +248,7 @@ internal sealed partial class ClaimCommandBatch
         stored.NodeId = "";
         if (release.IsHostFull)
         {
-            // The job never started, so it does not count toward a rate.
+            // The job never started, so it does not count toward a rate limit.
             stored.Job?.Permit = null;
         }
 

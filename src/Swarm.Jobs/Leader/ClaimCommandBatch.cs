@@ -11,24 +11,26 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
 namespace Swarm.Jobs;
 
-/// <summary>Executes the commands of one call. Each command checks everything before its first write, so it fails alone. Not thread-safe.</summary>
+/// <summary>
+/// Executes the commands in one call. Each validates before writing anything, so it can fail independently. Not thread-safe.
+/// </summary>
 internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, FeatureCaller caller, ManagerStatusList managers)
 {
-    // The size of the claim of a lock.
+    // The approximate size of a lock claim.
     private const int LockBytes = 300;
 
     public static readonly ClaimResult Success = new();
 
     private readonly SortedDictionary<string, WorkStatus> _work = new(StringComparer.Ordinal);
 
-    // A flood can have thousands of rejections in each second. To describe or throw each one would keep the writer busy.
+    // Overload can cause thousands of rejections per second. Formatting or throwing each one would tie up the writer.
     private readonly Dictionary<(string Work, bool IsByCount), SwarmException> _fullErrors = [];
     private MemoryBudget? _space;
     private List<HostLease>? _leases;
 
     private MemoryBudget Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
 
-    /// <summary>Executes commands, until the transaction is full.</summary>
+    /// <summary>Executes commands until the transaction is full.</summary>
     public ClaimResults ExecuteAll(IEnumerable<ClaimCommand> commands)
     {
         var results = new ClaimResults { Results = { commands.TakeWhile((_, count) => HasRoom(count)).Select(Execute) } };
@@ -269,7 +271,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         WorkStatus work = GetWorkWithFreeKeys(command.Work, rules);
         if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
         {
-            // The owner of the removed key is still stopping. The new key starts after that, without its checkpoints.
+            // The removed key's owner is still stopping. The re-added key starts afterward, without the old checkpoint.
             stored.Stop = Stop.Move;
             stored.Keyed.Checkpoint = ByteString.Empty;
             stored.CheckpointNumber = ulong.MaxValue;
@@ -317,7 +319,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             LeaseId = lease.Id,
             NodeId = lease.NodeId,
 
-            // The copy has no unknown fields, so a host cannot store more than this.
+            // Copy the record to drop unknown fields, so that a host cannot store unvalidated data.
             Lock = new() { Name = sent.Name, OnlyIfFree = sent.OnlyIfFree },
         };
     }
@@ -330,7 +332,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : FindByteLimit(work, rules);
         }
 
-        // Full queues and keys must not prevent locks.
+        // Locks must remain available even when jobs and keys have used up their space.
         long maxLocks = Math.Min(ClaimLimits.MaxLocks, Space.GetPool(rules.Kind) / 2 / LockBytes);
         return count < maxLocks
             ? null
@@ -357,7 +359,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         return error;
     }
 
-    // The controller writes the exact numbers, but only after the commands of a turn.
+    // Keep a running estimate. The controller writes exact totals only after the turn's commands.
     private void AddBytes(WorkStatus work, int bytes)
     {
         work.Bytes += bytes;
@@ -376,7 +378,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         GetWorkWithFreeKeys(work, rules);
         if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
         {
-            // Its caller would not be notified, and would wait for ever.
+            // The requester would not be notified and would wait forever.
             throw WrongState(stored, "belongs to another host. An operator can revoke a lock that is held");
         }
 
@@ -425,7 +427,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             if (stored.CountLostHosts() >= ClaimLimits.MaxDeaths)
             {
-                // The hosts may never return. Without the oldest one, the job stays a suspect, and gets one further attempt.
+                // The lost hosts may never return. Dropping the oldest allows one more attempt while keeping the job a suspect.
                 stored.Crashes.LostLeaseIds.RemoveAt(0);
             }
 

@@ -6,10 +6,10 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>Adds to a claim what a reader needs, and the store does not contain. Pure.</summary>
+/// <summary>Prepares claims for readers by adding computed details. Does not modify the store.</summary>
 internal static class ClaimExplanation
 {
-    /// <summary>Changes a copy of a stored claim.</summary>
+    /// <summary>Adds computed details to a claim in place. Pass a copy of the stored claim.</summary>
     public static Claim AddTo(Claim claim, WorkStatus? work, DateTimeOffset now)
     {
         claim.Job?.AddedMs = GetAddedMs(claim);
@@ -27,7 +27,7 @@ internal static class ClaimExplanation
         return claim;
     }
 
-    /// <summary>Removes the data of the application from a copy of a stored claim. Lists do not contain it, so each reader may see them.</summary>
+    /// <summary>Strips application data from a copy of a claim, so that it can be listed for any reader.</summary>
     public static Claim RemoveData(Claim claim)
     {
         claim.Keyed?.Checkpoint = ByteString.Empty;
@@ -43,7 +43,7 @@ internal static class ClaimExplanation
         return claim;
     }
 
-    /// <summary>Does the same for a copy of a run.</summary>
+    /// <summary>Strips application data from a copy of a run.</summary>
     public static JobRun RemoveData(JobRun run)
     {
         run.HasData = false;
@@ -53,7 +53,7 @@ internal static class ClaimExplanation
         return run;
     }
 
-    /// <summary>Prepares a copy of a stored schedule for a list.</summary>
+    /// <summary>Strips application data from a copy of a schedule and adds its recent runs.</summary>
     public static JobSchedule RemoveData(JobSchedule schedule, IEnumerable<JobRun> lastRuns)
     {
         schedule.Job.Arguments = ByteString.Empty;
@@ -100,7 +100,7 @@ internal static class ClaimExplanation
             return claim.Failures > 0 ? WaitReason.RetryDelay : WaitReason.Delay;
         }
 
-        // If no claim of its kind lacks a host, only its group can hold it up.
+        // If nothing is blocking the kind as a whole, the claim can only be waiting for its group.
         WaitReason shared = suspicions > 0 ? work.SuspectWaitReason : work.WaitReason;
         return shared == WaitReason.None && claim.Failures == 0 && ClaimRecords.GetGroup(claim).Length > 0 ? WaitReason.Group : shared;
     }

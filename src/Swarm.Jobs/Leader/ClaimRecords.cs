@@ -13,7 +13,9 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Stores leases, work, claims and what belongs to jobs as resources. Their ids follow from their content, so a command needs no index.</summary>
+/// <summary>
+/// Stores leases, work, claims and related job records as resources. Ids are derived from content, so commands need no index.
+/// </summary>
 internal static class ClaimRecords
 {
     public const string ClaimKind = "swarm.ext.v1.claim";
@@ -28,16 +30,16 @@ internal static class ClaimRecords
 
     private const string CountersId = "claims/counters";
 
-    // The kind, the type of the payload, the version and the times.
+    // Overhead for the kind, payload type, version and timestamps.
     private const int ResourceBytes = 100;
 
-    // Each job can have a group and a partition of its own. The leader needs about 350 bytes of memory for each of them.
+    // Every job can have a distinct group and partition, each costing the leader about 350 bytes of memory.
     private const int IndexBytes = 128;
 
     private static readonly ConcurrentDictionary<System.Type, string> TypeUrls = new();
 
-    /// <summary>Parses a private copy of a claim. Null if the resource is not a claim.</summary>
-    /// <exception cref="SwarmException">An incompatible version stored it.</exception>
+    /// <summary>Parses a private copy of a claim, or returns null if the resource is not a claim.</summary>
+    /// <exception cref="SwarmException">The claim was stored by an incompatible version.</exception>
     public static Claim? ReadClaim(Resource? resource)
     {
         Claim? claim = Read(resource, ClaimKind, Claim.Parser);
@@ -87,17 +89,17 @@ internal static class ClaimRecords
     public static IEnumerable<HostSession> GetAllSessions(IStoreReader state) =>
         state.ResourcesByKind(SessionKind).Select(ReadSession).OfType<HostSession>();
 
-    // A node that has the role, but too little memory to join, must not lower the limits.
+    // Count only actual members: a node with the manager role but too little memory to join must not lower the limits.
     public static MemoryBudget GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
         MemoryBudget.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>());
 
-    /// <summary>Gets the size of all claims in the pool of a kind of work.</summary>
+    /// <summary>Gets the total size of the claims in the storage pool that this kind of work uses.</summary>
     public static long GetUsed(ClaimCounters counters, ClaimRules rules) => rules.IsJob ? counters.JobBytes : counters.OtherBytes;
 
     /// <summary>Gets the approximate size of a resource in the log, in bytes.</summary>
     public static int GetSize(Resource resource) => ResourceBytes + (2 * resource.Id.Length) + resource.Payload.Value.Length;
 
-    /// <summary>Gets the bytes with which a claim counts for the limits.</summary>
+    /// <summary>Gets the size in bytes that a claim counts toward storage limits.</summary>
     public static int GetSize(Resource resource, Claim claim) =>
         GetSize(resource)
         - GetClearedCrashBytes(claim)
@@ -168,7 +170,7 @@ internal static class ClaimRecords
 
     private static string GetSessionId(long id) => $"session/{id:x}";
 
-    // The kind decides the type. To compare the name of the type would cost as much as to read the claim.
+    // The kind determines the payload type. Checking the type name would cost as much as parsing the claim.
     public static T? Read<T>(Resource? resource, string kind, MessageParser<T> parser)
         where T : class, IMessage<T>
     {
@@ -216,7 +218,7 @@ internal static class ClaimRecords
             Value = payload.ToByteString(),
         };
 
-    // The store needs a name that is unique without regard to case, but keys are case-sensitive.
+    // Store names must be unique ignoring case, but keys are case-sensitive.
     private static string GetName(string id)
     {
         bool isLowerCase = Ascii.IsValid(id) && !id.AsSpan().ContainsAnyInRange('A', 'Z');

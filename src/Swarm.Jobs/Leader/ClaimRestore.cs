@@ -8,14 +8,14 @@ using Swarm.Store;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Restores work and claims into a cluster whose hosts run. These have already created their work and their fixed keys, and they start each
-/// claim as soon as it exists. Pure.
+/// Restores work and claims into a live cluster, whose hosts have already created their work and fixed keys, and start each claim as soon
+/// as it appears. Stateless.
 /// </summary>
 internal static class ClaimRestore
 {
     /// <summary>
-    /// The pause of a queue must exist before its jobs, and each job before the next one of its queue. A follower and a batch must exist before
-    /// their jobs can end, and a schedule needs its jobs.
+    /// Gets the restore order: queue pauses, then continuations and batches (which must exist before their jobs complete), then jobs in
+    /// queue order, and finally schedules, which refer to jobs.
     /// </summary>
     public static long GetOrder(Resource resource)
     {
@@ -50,7 +50,7 @@ internal static class ClaimRestore
             : RestoreMerge.None;
     }
 
-    /// <summary>The clock of this cluster can be behind, but its fencing tokens and positions must not.</summary>
+    /// <summary>Keeps fencing tokens and positions ahead of the backup's, even if this cluster's clock is behind.</summary>
     public static void RaiseNumbers(IStoreTransaction tx, IStoreReader backup)
     {
         ClaimCounters counters = ClaimRecords.GetCounters(tx);
@@ -120,7 +120,7 @@ internal static class ClaimRestore
             merged.Stop = Claim.Types.Stop.Move;
         }
 
-        // The owner has started without this checkpoint. So it must not replace it before it starts again.
+        // The owner started without the restored checkpoint, so block it from overwriting that until it restarts.
         merged.CheckpointNumber = ulong.MaxValue;
         return new RestoreMerge(tx => ClaimRecords.Write(tx, merged));
     }

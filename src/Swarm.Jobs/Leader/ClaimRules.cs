@@ -3,7 +3,7 @@ using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Jobs;
 
-/// <summary>Everything in which the kinds of work differ on the leader. <c>RunRules</c> of the host has the other side. Immutable.</summary>
+/// <summary>Describes how the leader treats each kind of work. <c>RunRules</c> is the host-side counterpart. Immutable.</summary>
 internal sealed class ClaimRules
 {
     public static readonly ClaimRules Queue = new(
@@ -74,30 +74,34 @@ internal sealed class ClaimRules
     public WorkKind Kind { get; }
 
     /// <summary>
-    /// Gets whether a claim has arguments and an end: it succeeds or fails. It needs a free place
-    /// of a host, and uses the space for jobs.
+    /// Gets whether claims are jobs, which take arguments, succeed or fail, and count toward host concurrency and job storage.
     /// </summary>
     public bool IsJob { get; private init; }
 
-    /// <summary>Gets whether the claims are the keys of the application. They have checkpoints, can be shards, and all hosts know their owners.</summary>
+    /// <summary>
+    /// Gets whether claims are application keys or shards, which have checkpoints and whose owners are published to hosts.
+    /// </summary>
     public bool IsKeySet { get; private init; }
 
-    /// <summary>Gets whether the work has exactly one claim, without data. It runs also if no host is active, and counts with all such work.</summary>
+    /// <summary>
+    /// Gets whether the work has a single claim with no data. It runs even if no host is active, and is balanced together with other
+    /// singletons.
+    /// </summary>
     public bool IsSingleton { get; private init; }
 
-    /// <summary>Gets whether a claim belongs to the lease of its caller from the start. It never gets another holder.</summary>
+    /// <summary>Gets whether a claim is bound to its caller's lease on creation and never reassigned.</summary>
     public bool IsHeldByCaller { get; private init; }
 
-    /// <summary>Gets whether claims run indefinitely. After a crash, they are cleared by a probation, or quarantined.</summary>
+    /// <summary>Gets whether claims run indefinitely. After a crash, they either pass probation or are quarantined.</summary>
     public bool IsEndless => IsKeySet || IsSingleton;
 
-    /// <summary>Gets whether running claims move to hosts with fewer of them.</summary>
+    /// <summary>Gets whether running claims are rebalanced to less loaded hosts.</summary>
     public bool Spreads { get; private init; }
 
-    /// <summary>Gets whether a backup contains the claims. The others belong to running hosts.</summary>
+    /// <summary>Gets whether claims are included in backups. Claims that are meaningful only to running hosts are not.</summary>
     public bool IsInBackups { get; private init; }
 
-    /// <summary>Gets the rules of a work by its id.</summary>
+    /// <summary>Gets the rules for a work id.</summary>
     public static ClaimRules Of(string work) =>
         ClaimIds.GetKind(work).GetValueOrDefault() switch
         {

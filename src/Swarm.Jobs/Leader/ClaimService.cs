@@ -10,10 +10,10 @@ using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Jobs;
 
-/// <summary>The gRPC service for leases and claims. Only the leader executes it. Thread-safe.</summary>
+/// <summary>The gRPC service for leases and claims. Runs only on the leader. Thread-safe.</summary>
 internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDisposable
 {
-    // A host has two writes in flight. Without a limit, one caller could fill the queue of the writer.
+    // Keeps one caller from filling the writer's queue. A host needs only two writes in flight.
     private const int MaxCallsOfCaller = 16;
 
     private static readonly TimeSpan MaxReportDelay = TimeSpan.FromMilliseconds(30);
@@ -98,7 +98,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         });
         if (!hasWrites)
         {
-            // No commit proves that this manager was still the leader. So "it already exists" could be out of date.
+            // Without a commit, nothing proves that this manager is still the leader, so a result such as "already exists" could be stale.
             await _leases.ConfirmLeadershipAsync(term);
         }
 
@@ -126,7 +126,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             });
             if (isRetry)
             {
-                // A receipt has no complete claims, so reads that shared the call run again.
+                // The stored receipt omits full claims, so rerun any reads in the call.
                 results = new ClaimResults
                 {
                     Results =
@@ -192,7 +192,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         return new ListSchedulesResponse { Schedules = { schedules } };
     }
 
-    /// <summary>Adds to copies of claims what only this service knows.</summary>
+    /// <summary>Adds this service's in-memory details to copies of claims.</summary>
     public Task ExplainAsync(IEnumerable<Claim> claims) => _loop.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
 
     private static void LogFailure(ILogger logger, Claim claim)
@@ -267,7 +267,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
                 await stream.WriteAsync(response, CancellationToken.None);
             }
 
-            // A search in a long queue takes seconds. Writes need the mailbox meanwhile.
+            // Scanning a long queue takes seconds, so yield the mailbox to writes.
             await _loop.Mailbox.InvokeAsync(static () => true);
             cancellationToken.ThrowIfCancellationRequested();
         }
@@ -290,7 +290,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         }
     }
 
-    // So the end of a job usually shares its entry and its flush with the next job. It comes first, so no later command misses it.
+    // Lets a job's completion share a log entry and flush with the next call. It is submitted first, so later commands see it.
     private async Task SubmitWithNextCallAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken)
     {
         var submitted = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -315,8 +315,8 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     private async Task SubmitNowAsync(Action<ClaimTransaction> execute, CancellationToken cancellationToken) =>
         await _feature.SubmitAsync("claims", tx => ClaimTransaction.Run(tx, execute), cancellationToken);
 
-    /// <summary>Counts a call until the result is disposed.</summary>
-    /// <exception cref="SwarmException">The caller has too many calls.</exception>
+    /// <summary>Reserves one of the caller's concurrent call slots until the result is disposed.</summary>
+    /// <exception cref="SwarmException">The caller has too many calls in progress.</exception>
     public CallSlot Enter(string caller)
     {
         lock (_calls)

@@ -11,12 +11,12 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Sends each host its committed claims, and the owners of its keyed work. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Streams committed claims and key owners to each host. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <remarks>A stream remembers only which ids have changed, and has one message in flight. So a slow host gets fewer and larger messages.</remarks>
+/// <remarks>Each stream tracks only changed ids and has one message in flight, so a slow host gets fewer, larger messages.</remarks>
 internal sealed class ClaimStreamsMachine : IClaimMachine
 {
-    // A new leader that reads a long queue at once would keep a thread for seconds, and could lose its leadership.
+    // Loading a long queue in one step would block a thread for seconds, and could cost a new leader its leadership.
     private const int MaxLoadsPerStep = 2_000;
 
     private readonly Dictionary<string, Claim> _held = new(StringComparer.Ordinal);
@@ -29,7 +29,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
     private readonly ConcurrentDictionary<string, ulong> _assignedAt = new(StringComparer.Ordinal);
     private IStoreReader? _view;
 
-    // A job can get its followers after its start. Its host then does not know that its report is urgent.
+    // Continuations can be added after a job starts, in which case its host does not know that its report is urgent.
     private int _heldWithFollowers;
     private volatile IEnumerator<Resource>? _unloaded;
 
@@ -73,10 +73,10 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         _unloaded = null;
     }
 
-    /// <summary>Gets the log index at which the claims of a lease last changed in this term. Thread-safe.</summary>
+    /// <summary>Gets the log index at which a lease's claims last changed in this term. Thread-safe.</summary>
     public ulong GetAssignedIndex(string leaseId) => _unloaded is null ? _assignedAt.GetValueOrDefault(leaseId) : 0;
 
-    /// <summary>Keeps the progress that the holder of a job has sent, until the attempt ends.</summary>
+    /// <summary>Records a job's reported progress for the duration of the attempt.</summary>
     public void SetProgress(string nodeId, ClaimCommand sent)
     {
         string id = ClaimIds.Of(sent);
@@ -90,14 +90,14 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         }
     }
 
-    /// <summary>Gets whether a call only reports successes of jobs, and nothing waits for them or for the next report of their host.</summary>
+    /// <summary>Gets whether a call contains only success reports, and nothing is waiting on them or on the host's next report.</summary>
     public bool CanDelay(IEnumerable<ClaimCommand> commands) =>
         _workWithWaiters.Count == 0
         && _heldWithFollowers == 0
         && commands.All(IsPlainSuccess)
         && _byLease.Values.All(static stream => stream.Watched.Count == 0);
 
-    /// <summary>Adds to a copy of a claim what only the leader knows.</summary>
+    /// <summary>Adds the leader's in-memory details to a copy of a claim.</summary>
     public Claim Explain(Claim claim)
     {
         if (claim.State == State.Running && _progress.Count > 0)
@@ -105,7 +105,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
             claim.Explanation.Progress = _progress.GetValueOrDefault(ClaimIds.Of(claim));
         }
 
-        // A free host would not help a claim that waits for a running one of its group.
+        // More capacity would not help a claim that is behind a running member of its group.
         if (
             claim.Explanation.WaitReason is WaitReason.NoCapacity or WaitReason.Limit
             && _heldOfGroup.ContainsKey((claim.Work, ClaimRecords.GetGroup(claim)))
@@ -117,7 +117,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         return claim;
     }
 
-    /// <summary>Opens the stream of a lease, and closes its earlier stream.</summary>
+    /// <summary>Opens a stream for a lease, closing any previous one.</summary>
     /// <exception cref="SwarmException">This manager is not the leader, or the node has no such lease.</exception>
     public void Open(long number, string leaseId, string nodeId)
     {
@@ -147,7 +147,9 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         Send(stream);
     }
 
-    /// <summary>Lets the open streams of a node report the next failure or the end of a claim, once. It can have happened since the read.</summary>
+    /// <summary>
+    /// Notifies a node's open streams once when a claim next fails or completes, or immediately if it has done so since it was read.
+    /// </summary>
     public void Watch(string nodeId, Claim read)
     {
         string claimId = ClaimIds.Of(read);
@@ -218,7 +220,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
             }
             else if (ClaimRecords.ReadClaim(_unloaded.Current) is { LeaseId.Length: > 0 })
             {
-                // The claim can have changed since the start of the term.
+                // The claim may have changed since the term began.
                 OnClaim(_unloaded.Current.Id, ClaimRecords.FindClaim(_view!, _unloaded.Current.Id));
             }
         }
@@ -398,7 +400,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
     {
         if (stream.Changes > ClaimLimits.DefaultMaxClaims + (2 * _held.Count))
         {
-            // The host does not read. A new stream is shorter than these changes.
+            // The host is not keeping up. A fresh snapshot would be smaller than this backlog.
             Close(stream.LeaseId);
             return;
         }
@@ -463,10 +465,10 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
     /// <summary>Send a message and then call <see cref="OnDrained"/>, or disconnect the host if the message is null.</summary>
     public sealed record StreamWrite(long Stream, ClaimChanges? Message) : Output;
 
-    /// <summary>Log that the leader has let a job fail.</summary>
+    /// <summary>Log that the leader failed a job or quarantined a claim.</summary>
     public sealed record JobFailed(Claim Claim) : Output;
 
-    /// <summary>Delay no report any longer.</summary>
+    /// <summary>Flush delayed reports, because something is now waiting on them.</summary>
     public sealed record WaitBegan : Output;
 
     private sealed class HostStream(long number, HostLease lease)
@@ -486,7 +488,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
 
         public string NodeId { get; } = lease.NodeId;
 
-        /// <summary>Gets the claims whose end a caller of this host waits for. They all wait or run, which limits their number.</summary>
+        /// <summary>Gets the claims that callers on this host are awaiting. Bounded by the number of waiting and running claims.</summary>
         public HashSet<string> Watched { get; } = new(StringComparer.Ordinal);
 
         public WorkQueue<string> Ended { get; } = new();

@@ -11,10 +11,10 @@ namespace Swarm.Jobs;
 // Crash counts, probation and quarantine. See "Lost hosts" in the README.
 internal sealed partial class ClaimTransaction
 {
-    // Lost hosts may never return to say whether they crashed. Endless work must not wait for them forever.
+    // Lost hosts may never return to report whether they crashed. Keyed and leader-only work must not wait forever.
     private const long MaxUndecidedMs = 5 * TimeSpan.MillisecondsPerMinute;
 
-    /// <summary>Clears the crash count of a claim, and ends its probation.</summary>
+    /// <summary>Clears a claim's crash count and probation.</summary>
     public static void ClearCrashes(Claim claim)
     {
         if (claim.Crashes is not { } crashes)
@@ -30,7 +30,7 @@ internal sealed partial class ClaimTransaction
         crashes.CrashedHost = "";
     }
 
-    /// <summary>Takes a claim from a lease whose process may have died. It becomes a suspect, unless it cannot be the cause.</summary>
+    /// <summary>Releases a claim from a host that may have crashed, marking it as a suspect unless it cannot be the cause.</summary>
     public void ReleaseFromLostHost(Claim claim, HostLoss loss)
     {
         ClaimRules rules = ClaimRules.Of(claim.Work);
@@ -48,7 +48,7 @@ internal sealed partial class ClaimTransaction
         Release(claim, IsUndecided(claim) ? MaxUndecidedMs : 0);
     }
 
-    /// <summary>Tells a suspect what became of the process of a lost lease.</summary>
+    /// <summary>Updates a suspect once it is known whether a lost lease's process crashed.</summary>
     public void Settle(Claim claim, string leaseId, bool hasDied)
     {
         CrashRecord crashes = claim.Crashes;
@@ -86,7 +86,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    /// <summary>Removes crashes from a suspect job, because other work has caused them.</summary>
+    /// <summary>Clears a suspect job of crashes that were attributed to other work.</summary>
     public void Acquit(Claim claim, IReadOnlySet<string> leaseIds)
     {
         foreach (string leaseId in claim.Crashes.DeadLeaseIds.Where(leaseIds.Contains).ToList())

@@ -7,17 +7,17 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-// What the start and the end of a job change beside the job: batches, rates, the handler of failures, and schedules.
+// Side effects of job starts and completions: batches, rate limits, failure handlers and schedules.
 internal sealed partial class ClaimTransaction
 {
-    // The starts in this share of a period have one record, and count until the period of the last of them has ended.
+    // Starts are grouped into this many buckets per period. Each bucket is one record that expires a period after its last start.
     private const int RateUsesPerPeriod = 32;
 
-    // Many jobs of one transaction count in the same record. It is written once.
+    // Many jobs in a transaction update the same record, so buffer it and write it once.
     private SortedDictionary<string, BatchRecord>? _batches;
     private SortedDictionary<string, RateUse>? _rateUses;
 
-    /// <summary>Gives a waiting job all that a caller has selected for a later one with the same key.</summary>
+    /// <summary>Replaces a waiting job's settings with those of a newer job with the same key.</summary>
     public static void TakeOver(Claim claim, JobSpec later)
     {
         JobClaims.Apply(claim, later);
@@ -31,7 +31,7 @@ internal sealed partial class ClaimTransaction
         ForgetAttempts(claim);
     }
 
-    /// <summary>Lets a waiting job begin anew. Neither a checkpoint nor the late result of a lost host may replace its next attempt.</summary>
+    /// <summary>Makes a waiting job start from scratch, discarding its checkpoint and any late result from a lost host.</summary>
     public static void ForgetAttempts(Claim claim)
     {
         claim.NodeId = "";
@@ -39,7 +39,7 @@ internal sealed partial class ClaimTransaction
     }
 
     /// <summary>Finds a batch. Its changes are written at the end of the transaction.</summary>
-    /// <param name="job">The id of the claim that waits for it.</param>
+    /// <param name="job">The claim id of the batch's final job.</param>
     public BatchRecord? FindBatch(string job)
     {
         _batches ??= new(StringComparer.Ordinal);
@@ -53,7 +53,7 @@ internal sealed partial class ClaimTransaction
         return batch;
     }
 
-    /// <summary>Opens the batch of a job. The jobs of an earlier batch with this id stay in it, if some of them have not ended.</summary>
+    /// <summary>Opens a job's batch. If an earlier batch with this id is unfinished, it is reopened with its jobs.</summary>
     public void OpenBatch(Claim job)
     {
         string id = ClaimIds.Of(job);
@@ -70,7 +70,7 @@ internal sealed partial class ClaimTransaction
         _batches![id] = batch;
     }
 
-    /// <summary>Closes the batch of a job, if it is open.</summary>
+    /// <summary>Closes a job's batch if it is open.</summary>
     public void CloseBatch(string job)
     {
         if (FindBatch(job) is { IsClosed: false } batch)
@@ -95,7 +95,7 @@ internal sealed partial class ClaimTransaction
         return true;
     }
 
-    /// <summary>Cancels a waiting or running job of a canceled batch, and the batch for which that job waits.</summary>
+    /// <summary>Cancels a waiting or running job in a canceled batch, along with any batch that the job is waiting for.</summary>
     public void CancelWithBatch(Claim claim)
     {
         if (claim.Job.WaitsForBatch)
@@ -114,7 +114,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    /// <summary>Counts a job as open again, before it is retried. If its batch has ended, the job leaves it.</summary>
+    /// <summary>Counts a retried job as pending in its batch again, or detaches it if the batch has completed or been canceled.</summary>
     public void ReturnToBatch(Claim claim)
     {
         if (claim.Job.Batch.Length > 0 && FindBatch(claim.Job.Batch) is { IsCanceled: false } batch && batch.Position < claim.Position)
@@ -128,7 +128,9 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    /// <summary>Notes that the attempt with a permit has started, or never will. From now on, it counts for one period.</summary>
+    /// <summary>
+    /// Consumes an attempt's rate limit permit once it has started or never will. It counts toward the limit for one period from now.
+    /// </summary>
     public void UsePermit(Claim claim)
     {
         if (claim.Job is { Permit: { } permit })
@@ -139,7 +141,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    /// <summary>Gets a copy of a schedule, which the caller can change. Null if it does not exist.</summary>
+    /// <summary>Gets a mutable copy of a schedule, or null if it does not exist.</summary>
     public JobSchedule? FindSchedule(string id)
     {
         Resource? resource = Store.Get<Resource>(ClaimRecords.GetScheduleId(id));
@@ -157,7 +159,7 @@ internal sealed partial class ClaimTransaction
         return size;
     }
 
-    /// <summary>Removes a schedule, and the list of its last runs.</summary>
+    /// <summary>Removes a schedule and its recent runs.</summary>
     public void RemoveSchedule(JobSchedule schedule)
     {
         RemoveRecord(ClaimRecords.GetScheduleId(schedule.Id));

@@ -8,7 +8,7 @@ using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
 namespace Swarm.Jobs;
 
-/// <summary>The changes of the state of claims, in one transaction. Commands and the controller both use them. Not thread-safe.</summary>
+/// <summary>Applies claim state transitions within one transaction. Shared by commands and the controller. Not thread-safe.</summary>
 internal sealed partial class ClaimTransaction
 {
     private const long MinCancelledKeepMs = TimeSpan.MillisecondsPerMinute;
@@ -24,16 +24,16 @@ internal sealed partial class ClaimTransaction
 
     public IStoreTransaction Store { get; }
 
-    /// <summary>Gets the time of the transaction, in milliseconds since 1970.</summary>
+    /// <summary>Gets the transaction time, in milliseconds since 1970.</summary>
     public long NowMs { get; }
 
     /// <summary>Gets the counters. Their changes are written at the end of the transaction.</summary>
     public ClaimCounters Counters => _counters ??= ClaimRecords.GetCounters(Store);
 
-    /// <summary>Gets whether more claims must wait for the next transaction.</summary>
+    /// <summary>Gets whether the transaction has reached its size limit.</summary>
     public bool IsFull => _bytes >= ClaimLimits.MaxBatchBytes;
 
-    /// <summary>Gets whether a claim, a schedule, a batch or the status of a work was changed.</summary>
+    /// <summary>Gets whether any claim, schedule, batch or work status was changed.</summary>
     public bool HasWrites { get; private set; }
 
     public static void Run(IStoreTransaction tx, Action<ClaimTransaction> change)
@@ -48,7 +48,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    /// <summary>Gets a copy of a claim, which the caller can change. Null if it does not exist.</summary>
+    /// <summary>Gets a mutable copy of a claim, or null if it does not exist.</summary>
     public Claim? Find(string id)
     {
         Resource? resource = Store.Get<Resource>(id);
@@ -77,7 +77,7 @@ internal sealed partial class ClaimTransaction
         HasWrites = true;
     }
 
-    /// <summary>Removes a claim, whatever waits for it.</summary>
+    /// <summary>Removes a claim, even if other jobs depend on it.</summary>
     public void Remove(Claim claim)
     {
         if (claim.State is State.Waiting or State.Running)
@@ -88,7 +88,7 @@ internal sealed partial class ClaimTransaction
         RemoveRecord(ClaimIds.Of(claim));
     }
 
-    /// <summary>Removes a resource that <see cref="ClaimRecords"/> has written.</summary>
+    /// <summary>Removes a resource written by <see cref="ClaimRecords"/>.</summary>
     public void RemoveRecord(string resourceId)
     {
         Store.Remove<Resource>(resourceId);
@@ -96,7 +96,7 @@ internal sealed partial class ClaimTransaction
         HasWrites = true;
     }
 
-    /// <summary>Removes a job that does not run. If other jobs follow it, it first ends for them.</summary>
+    /// <summary>Deletes a job that is not running. A job with continuations is first kept in a final state for them to observe.</summary>
     public void Delete(Claim claim)
     {
         if (!claim.Job.HasFollowers)
@@ -115,7 +115,7 @@ internal sealed partial class ClaimTransaction
         WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Cancelled);
     }
 
-    /// <summary>Ends a waiting claim, or requests the holder of a running one to stop.</summary>
+    /// <summary>Cancels a waiting claim, or asks a running claim's holder to stop.</summary>
     public void Cancel(Claim claim)
     {
         bool hadNext = claim.Job?.Next is not null;
@@ -141,7 +141,7 @@ internal sealed partial class ClaimTransaction
         return Write(claim);
     }
 
-    /// <summary>Gives a waiting claim to a host, with a new fencing token.</summary>
+    /// <summary>Assigns a waiting claim to a host with a new fencing token.</summary>
     public void Grant(Claim claim, HostLease lease, Claim.Types.Permit? permit = null)
     {
         if (ClaimRules.Of(claim.Work).IsJob)
@@ -162,7 +162,7 @@ internal sealed partial class ClaimTransaction
         Write(claim);
     }
 
-    /// <summary>Takes a claim from its holder. It keeps its place in the queue, unless it is a lock or was cancelled.</summary>
+    /// <summary>Releases a claim from its holder. It keeps its queue position, unless it is a lock or was canceled.</summary>
     public void Release(Claim claim, long delayMs = 0, JobRun? details = null)
     {
         if (claim.Stop == Stop.Cancel || ClaimRules.Of(claim.Work).IsHeldByCaller)
@@ -176,7 +176,7 @@ internal sealed partial class ClaimTransaction
         claim.DelayMs = delayMs;
         if (claim.Job?.Next is { } next)
         {
-            // Only one job with this key may wait. It keeps its place and its suspicions.
+            // Only one job per key may be waiting. The successor inherits this job's position and crash count.
             TakeOver(claim, next);
             claim.DelayMs = Math.Max(delayMs, next.DelayMs);
         }
@@ -184,7 +184,7 @@ internal sealed partial class ClaimTransaction
         Write(claim);
     }
 
-    /// <summary>Lets a job fail, although no host has decided and logged this.</summary>
+    /// <summary>Fails a job on the leader's decision, so no host has logged the failure.</summary>
     public void Fail(Claim claim, string reason)
     {
         claim.Error = reason;
@@ -193,9 +193,11 @@ internal sealed partial class ClaimTransaction
         End(claim, State.Failed);
     }
 
-    /// <summary>Ends a claim. Keys and locks are removed, failed jobs stay, and other jobs stay for their retention.</summary>
-    /// <param name="state">Its last state.</param>
-    /// <param name="details">As for <see cref="EndRun"/>.</param>
+    /// <summary>
+    /// Completes a claim. Keys and locks are removed, failed jobs are kept, and other jobs are kept for their retention period.
+    /// </summary>
+    /// <param name="state">The final state.</param>
+    /// <param name="details">Passed to <see cref="EndRun"/>.</param>
     public void End(Claim claim, State state, JobRun? details = null)
     {
         if (claim.Job is not { } job)
@@ -245,7 +247,7 @@ internal sealed partial class ClaimTransaction
         claim.Job.UnreadableBy.Clear();
         if (state != State.Cancelled)
         {
-            // A cancelled job waits for them again after a retry.
+            // Only a canceled job keeps its dependencies, so that a retry waits for them again.
             claim.Job.After = "";
             claim.Job.WaitsForBatch = false;
         }
@@ -265,7 +267,7 @@ internal sealed partial class ClaimTransaction
         claim.Crashes?.MustConfirmStart = false;
     }
 
-    // A job that has only waited so far needs no second time.
+    // SinceMs doubles as a job's enqueue time until its first state change, so save it before overwriting it.
     private void SetState(Claim claim, State state)
     {
         if (ClaimRules.Of(claim.Work).IsJob)
@@ -277,7 +279,7 @@ internal sealed partial class ClaimTransaction
         claim.SinceMs = NowMs;
     }
 
-    // The time lets the numbers grow after the loss of all state. With milliseconds, a busy queue would be ahead of the clock.
+    // Using the clock keeps numbers increasing even after all state is lost. A busy queue would outrun a millisecond clock.
     public long NextNumber(long above)
     {
         long microseconds = NowMs * TimeSpan.MicrosecondsPerMillisecond;

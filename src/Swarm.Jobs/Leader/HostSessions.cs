@@ -65,7 +65,7 @@ internal static class HostSessions
             };
         }
 
-        // The host resends its oldest commands first, so it no longer needs the results of those that this call omits.
+        // The host resends its oldest commands first, so results for commands missing from this call can be discarded.
         ulong applied = session.LastNumber;
         Dictionary<ulong, ClaimResult> earlier = TakeResults(session);
         var outcomes = new Dictionary<ClaimResult, HostSession.Types.Outcome>();

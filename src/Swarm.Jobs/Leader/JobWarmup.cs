@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Takes one job through the leader's code in a scratch store, so that the first real job finds it compiled.</summary>
+/// <summary>Runs one job through the leader's code against a scratch store, so that it is JIT-compiled before the first real job.</summary>
 internal sealed class JobWarmup(FeatureCaller caller)
 {
     private const string Name = "warmup";

@@ -4,7 +4,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Derives the queue and the names of a job kind from what its hosts declare. Pure.</summary>
+/// <summary>Derives a job kind's queue and names from its hosts' declarations, without side effects.</summary>
 internal static class KindDeclarations
 {
     /// <summary>Returns an updated copy of a kind's status. A kind without hosts keeps its queue and names.</summary>
@@ -48,6 +48,6 @@ internal static class KindDeclarations
             : [];
     }
 
-    /// <summary>Gets whether lists show a work. A former name appears only while something is stored under it.</summary>
+    /// <summary>Gets whether the work appears in listings. A former name appears only while something is stored under it.</summary>
     public static bool IsListed(WorkStatus work) => !work.IsRemoved && (work.RenamedTo.Length == 0 || work.Bytes > 0);
 }

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>A deterministic state machine that follows committed nodes and resources while this manager leads.</summary>
+/// <summary>A deterministic state machine that tracks committed nodes and resources while this manager is the leader.</summary>
 internal interface IClaimMachine
 {
     DateTimeOffset? NextTimer { get; }

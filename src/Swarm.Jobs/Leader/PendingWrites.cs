@@ -12,7 +12,7 @@ internal sealed class PendingWrites(TimeProvider time)
     private readonly LinkedList<long> _started = [];
     private long? _lastFailure;
 
-    /// <summary>Gets whether a write has been running for a second, or failed within the last one.</summary>
+    /// <summary>Gets whether a write has been running for at least a second, or failed within the last second.</summary>
     public bool IsBusy
     {
         get

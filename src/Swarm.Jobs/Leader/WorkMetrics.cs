@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>The cluster-wide metrics of queues, keys and locks. Pure.</summary>
+/// <summary>Cluster-wide metrics for queues, keys and locks. Stateless.</summary>
 internal static class WorkMetrics
 {
     public static readonly ClusterGauge ClaimCounts = new(

@@ -7,12 +7,12 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Finds work that is almost full, or cannot continue. Pure.</summary>
+/// <summary>Finds work that is nearly full or stuck. Stateless.</summary>
 internal static class WorkProblems
 {
     private const double WarningShare = 0.8;
 
-    /// <summary>Gets the problems, in the order of the ids of the work.</summary>
+    /// <summary>Gets all problems, ordered by work id.</summary>
     public static IEnumerable<WorkProblem> Find(IStoreReader state, IEnumerable<ManagerMember> managers)
     {
         MemoryBudget space = ClaimRecords.GetSpace(state, managers);
@@ -23,7 +23,7 @@ internal static class WorkProblems
             long maxBytes = space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(counters, rules));
             bool hasLimits = rules.IsJob || (rules.IsKeySet && work.Bytes > 0);
 
-            // A limit of a few jobs is meant to be reached by those that run.
+            // With a small limit, running jobs alone are expected to reach it, so warn only if some are waiting or failed.
             bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningShare * GetMaxCount(work);
             if (hasLimits && (isCrowded || work.Bytes >= WarningShare * maxBytes))
             {
@@ -59,7 +59,7 @@ internal static class WorkProblems
     internal static long GetMaxCount(WorkStatus work) =>
         work.Limit > 0 ? Math.Min(work.Limit, ClaimLimits.MaxClaims) : ClaimLimits.DefaultMaxClaims;
 
-    /// <summary>Says what uses the space of a work, and what to do.</summary>
+    /// <summary>Describes what is using the work's capacity and how to free it.</summary>
     internal static string DescribeUse(IStoreReader state, MemoryBudget space, WorkStatus work, ClaimCounters counters, bool isByCount)
     {
         ClaimRules rules = ClaimRules.Of(work.Work);

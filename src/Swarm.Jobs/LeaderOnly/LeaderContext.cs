@@ -2,12 +2,12 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// The leader-only work that this host runs. A class that was added with <c>AddLeaderOnly</c> can request it in its constructor, and a unit test
-/// can create it. Thread-safe.
+/// Represents leader-only work running on this host. Inject it into a class registered with <c>AddLeaderOnly</c>, or create one directly in
+/// unit tests. Thread-safe.
 /// </summary>
 /// <remarks>
-/// Store the highest <see cref="FencingToken"/> in one row of your database, and check it in each transaction. Then a node that was paused for a long
-/// time cannot overwrite the data of its successor. The page <c>docs/guides/leader-only.md</c> shows the SQL.
+/// To keep a node that resumes from a long pause from overwriting its successor's data, store the highest <see cref="FencingToken"/> in a
+/// database row and check it in every transaction. See <c>docs/guides/leader-only.md</c> for the SQL.
 /// </remarks>
 /// <param name="name">The name of the work.</param>
 public sealed class LeaderContext(string name, long fencingToken = 1)
@@ -15,14 +15,15 @@ public sealed class LeaderContext(string name, long fencingToken = 1)
     /// <summary>Gets the name of the work.</summary>
     public string Name { get; } = name;
 
-    /// <summary>Gets the fencing token. Each later start of the work has a higher token, on any host. The tokens have gaps.</summary>
+    /// <summary>Gets the fencing token, which increases each time the work starts on any host. Tokens are not consecutive.</summary>
     public long FencingToken { get; } = fencingToken;
 
     /// <summary>
-    /// Gets whether this host still has the work. It reads the clock, so it is also right just after a pause of the process, before the token is
-    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// Gets whether this host still owns the work. This checks the clock, so it is accurate right after a process pause, even before the
+    /// token is canceled. If true, no other host can take over for a third of the lease duration (2 s by default), unless an operator
+    /// intervenes.
     /// </summary>
-    /// <remarks>Always true for an object that a unit test has created.</remarks>
+    /// <remarks>Always true for an instance created by a unit test.</remarks>
     public bool IsHeld => Run?.IsHeld ?? true;
 
     internal ClaimRun? Run { get; init; }

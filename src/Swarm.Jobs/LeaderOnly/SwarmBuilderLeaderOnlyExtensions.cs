@@ -12,28 +12,28 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderLeaderOnlyExtensions
 {
     /// <summary>
-    /// Adds a hosted service that runs on at most one node at a time. All nodes of the cluster can run it: managers and workers. Dependency
-    /// injection creates the service again each time a host gets the work. Its constructor can request a <see cref="LeaderContext"/>.
+    /// Adds a hosted service that runs on at most one node at a time, whether a manager or a worker. A new instance is created each time a
+    /// host acquires the work. The service can inject a <see cref="LeaderContext"/>.
     /// </summary>
     /// <typeparam name="T">
-    /// A <see cref="BackgroundService"/>, or another hosted service. Do not add the same type with <c>AddHostedService</c>.
+    /// A <see cref="BackgroundService"/> or other hosted service. Do not also register it with <c>AddHostedService</c>.
     /// </typeparam>
     /// <param name="name">
-    /// The name of the work, 1 to 256 characters. All nodes must use the same name. Default: the full name of the type. Set a name before
-    /// you rename the type, because during the deployment the old and the new type could run at the same time.
+    /// The work name, 1 to 256 characters, which must match on all nodes. Defaults to the type's full name. Set it explicitly before
+    /// renaming the type, or the old and new types could run concurrently during the deployment.
     /// </param>
     /// <remarks>
-    /// <para>If the node fails or loses its connection to the managers, another node starts the work after about 6 seconds. If the host
-    /// stops normally, another host starts the work as soon as it has ended.</para>
-    /// <para>When the node loses its connection, the work gets a stop request. It then has 1.2 seconds to end. If it needs longer, two
-    /// nodes can do the same work for some time. The fencing token of the <see cref="LeaderContext"/> protects your data in this case.
-    /// <see cref="LeaseOptions.Duration"/> makes these times longer.</para>
-    /// <para>If the work throws an exception, it starts again after a few seconds, on any node. If it returns, it does not run again until another
-    /// host gets it.</para>
-    /// <para>Work with several names spreads over the nodes (<see cref="NodePlacementOptions.Rebalance"/>). Work that moves ends first, then
-    /// starts on the other node.</para>
+    /// <para>If the node fails or loses contact with the managers, another node takes over after about 6 seconds. After a graceful
+    /// shutdown, another host takes over as soon as the work has stopped.</para>
+    /// <para>When the node loses contact, the work is asked to stop and has 1.2 seconds to do so. If it takes longer, it can run on two
+    /// nodes at once, so use the <see cref="LeaderContext"/> fencing token to protect your data.
+    /// Increase <see cref="LeaseOptions.Duration"/> to extend these times.</para>
+    /// <para>If the work throws, it restarts after a few seconds on any node. If it completes, it does not run again until another
+    /// host acquires it.</para>
+    /// <para>Differently named services are balanced across nodes (<see cref="NodePlacementOptions.Rebalance"/>). A service that moves
+    /// stops before it starts on the new node.</para>
     /// </remarks>
-    /// <exception cref="ArgumentException">The name is not valid, or other work already has this name.</exception>
+    /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">The application already has 500 kinds of work.</exception>
     public static ISwarmBuilder AddLeaderOnly<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,

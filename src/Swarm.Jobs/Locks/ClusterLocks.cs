@@ -7,7 +7,7 @@ namespace Swarm.Jobs;
 /// <inheritdoc/>
 internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : IClusterLocks
 {
-    // A free lock is granted with its request, but arrives a moment later. So a shorter wait first asks whether the lock is free.
+    // Even a free lock's grant takes a moment to arrive, so shorter timeouts first try to acquire it without waiting.
     private static readonly TimeSpan MinReliableWait = TimeSpan.FromSeconds(1);
 
     private long _lastNumber;
@@ -44,7 +44,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
         return await runner.Mailbox.RunAsync(() => WaitAsync(name, timeout, caller, cancellationToken));
     }
 
-    // A place in the queue belongs to a lease. After its loss, the caller waits again with the next lease.
+    // A lock request is tied to a lease. If the lease is lost, queue again under the next one.
     private async Task<IClusterLock?> WaitAsync(string name, TimeSpan? timeout, ClaimRun? caller, CancellationToken cancellationToken)
     {
         long started = Time.GetTimestamp();
@@ -89,7 +89,7 @@ internal sealed class ClusterLocks(ClaimRunner runner, LockWork work) : ICluster
         }
         catch (SwarmException e)
         {
-            // If the lock has arrived although the call failed, the caller must get it. Otherwise nobody would release it.
+            // If the lock was granted even though the call failed, the caller must still receive it, or it would never be released.
             waiter.Result.TrySetException(e);
         }
 

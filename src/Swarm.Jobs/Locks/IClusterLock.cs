@@ -1,25 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>A lock that this caller holds. Dispose it to release it. Thread-safe.</summary>
+/// <summary>A held cluster-wide lock. Dispose it to release the lock. Thread-safe.</summary>
 /// <remarks>
-/// The disposal never throws. It completes when the release is stored, or when this host has lost its lease. If the garbage collector finds
-/// this object without a disposal, the lock stays held, and the log and the health check say so.
+/// Disposal never throws, and completes when the release is committed or this host loses its lease. If this object is garbage collected
+/// without being disposed, the lock stays held, and the leak is reported in the log and health check.
 /// </remarks>
 public interface IClusterLock : IAsyncDisposable
 {
-    /// <summary>Gets the fencing token. Each later holder of this lock has a higher token.</summary>
+    /// <summary>Gets the fencing token, which increases with each holder of the lock.</summary>
     long FencingToken { get; }
 
     /// <summary>
-    /// Gets a token that is cancelled when the work under this lock must stop: the host has lost its lease, or stops, or an operator has ended the
-    /// lock. With the default lease, the work then has 1.2 s until another caller can get the lock.
+    /// Gets a token that is canceled when work under this lock must stop because the host lost its lease, the host is stopping, or an
+    /// operator revoked the lock. With the default lease duration, the work has 1.2 s before another caller can acquire the lock.
     /// </summary>
     CancellationToken Lost { get; }
 
     /// <summary>
-    /// Gets whether this caller still holds the lock. It reads the clock, so it is also right just after a pause of the process, before the token is
-    /// cancelled. If it is true, no other host gets the work for a third of the lease (default: 2 s), unless an operator ends it.
+    /// Gets whether the lock is still held. This checks the clock, so it is accurate right after a process pause, even before the token is
+    /// canceled. If true, no other host can acquire the lock for a third of the lease duration (2 s by default), unless an operator revokes
+    /// it.
     /// </summary>
     bool IsHeld { get; }
 }

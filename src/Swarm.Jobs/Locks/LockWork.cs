@@ -4,19 +4,21 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>Gives granted locks to their callers. Belongs to the mailbox of the runner.</summary>
-/// <remarks>A lock without a caller is released at once. So a cancelled wait leaves no lock behind, also if its cancellation is lost.</remarks>
+/// <summary>Hands granted locks to their callers. Use only from the runner's mailbox.</summary>
+/// <remarks>
+/// A lock with no waiter is released immediately, so a canceled wait cannot leak a lock even if the cancel command is lost.
+/// </remarks>
 internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Locks })
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(10);
 
-    // The names of the held locks whose objects the garbage collector has collected.
+    // The names of held locks that were garbage collected without being disposed.
     private readonly List<string> _abandoned = [];
 
-    /// <summary>Gets the callers, by the keys of their claims.</summary>
+    /// <summary>Gets the waiting callers, by claim key.</summary>
     public Dictionary<string, LockWaiter> Waiters { get; } = new(StringComparer.Ordinal);
 
-    // It counts from the stop of the last service. Code outside of the services can still hold a lock.
+    // Measured from when the last hosted service stops, because other code may still hold a lock.
     public override TimeSpan ShutdownGrace => DefaultShutdownGrace;
 
     public override IEnumerable<string> Problems => _abandoned.Take(1).Select(DescribeAbandoned);
@@ -29,7 +31,8 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
             return run.CreateRelease();
         }
 
-        // It stays held, because its work can still run with only its token. A finalizer would disturb simulations.
+        // An abandoned lock stays held, since its work may still be running with just the token. Poll, because a finalizer would disturb
+        // simulations.
         bool isAbandoned = false;
         using (runner.Mailbox.Time.CreateTimer(_ => runner.Mailbox.Post(Check), null, CheckInterval, CheckInterval))
         {
@@ -48,7 +51,7 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
                 runner.Wake();
                 ClaimLog.LockNotDisposed(runner.Logger, DescribeAbandoned(run.Claim.Lock.Name));
 
-                // Nobody else can end it, for example at the stop of the host.
+                // Nothing can dispose the lock now, so release it on cancellation, such as host shutdown.
                 run.Cancellation.Token.Register(() => disposed.TrySetResult());
             }
         }
@@ -96,11 +99,11 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
     }
 }
 
-/// <summary>A caller that waits for a lock.</summary>
-/// <param name="Caller">The job whose handler waits. Null for other code.</param>
-/// <param name="LeaseLost">Cancelled when the lease of the wait is lost.</param>
+/// <summary>A caller waiting for a lock.</summary>
+/// <param name="Caller">The job whose handler is waiting, or null if the caller is not a job.</param>
+/// <param name="LeaseLost">Canceled when the lease that the request belongs to is lost.</param>
 internal sealed record LockWaiter(ClaimRun? Caller, CancellationToken LeaseLost)
 {
-    /// <summary>Gets the lock. Null if it was not free in time, or if the lease was lost.</summary>
+    /// <summary>Gets the pending result: the lock, or null if the wait timed out or the lease was lost.</summary>
     public TaskCompletionSource<IClusterLock?> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

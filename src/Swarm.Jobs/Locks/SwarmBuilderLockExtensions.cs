@@ -5,10 +5,10 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the locks of the cluster.</summary>
+/// <summary>Adds cluster-wide locks.</summary>
 public static class SwarmBuilderLockExtensions
 {
-    /// <summary>Adds <see cref="IClusterLocks"/>. Further calls do nothing.</summary>
+    /// <summary>Registers <see cref="IClusterLocks"/>. Calling it again has no effect.</summary>
     public static ISwarmBuilder AddLocks(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>The job kinds and the middleware of an application. Thread-safe.</summary>
+/// <summary>An application's registered job kinds and middleware. Thread-safe.</summary>
 internal sealed class JobCatalog
 {
     public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
@@ -62,11 +62,11 @@ internal sealed class JobCatalog
             .SelectMany(kind => kind.Value.Offer.Schedules.Where(s => s.Id == id).Select(s => JobClaims.Create(kind.Key, "", s.Job)))
             .FirstOrDefault();
 
-    // Ids with ascending ends are side by side in the store, so a log entry copies few nodes of its trees.
+    // Sequential ids are adjacent in the store, so applying a log entry copies fewer tree nodes.
     public string CreateId() => $"{_idPrefix}{Interlocked.Increment(ref _lastNumber):x8}";
 
     public ulong CreateCommandId() => Interlocked.Increment(ref _lastCommandId);
 
-    /// <summary>Is among the services if the application has middleware.</summary>
+    /// <summary>A marker service that is registered if the application has middleware.</summary>
     public sealed class MiddlewareMarker;
 }

@@ -27,21 +27,24 @@ public sealed class JobOptions
     /// <remarks>The process that enqueues the job or sets the schedule applies it, so set it on senders too.</remarks>
     public JobPriority Priority { get; set; }
 
-    /// <summary>Gets how often and when a job runs again after a failed attempt.</summary>
+    /// <summary>Gets the retry options for failed attempts.</summary>
     public JobRetryOptions Retry { get; private set; } = new();
 
-    /// <summary>Gets or sets whether each handler starts on a thread of its own. Set it for synchronous handlers, so that they do not starve the thread pool.</summary>
-    /// <value>Default: false. After its first real <c>await</c>, a handler continues on the thread pool.</value>
+    /// <summary>
+    /// Gets or sets whether each handler starts on a dedicated thread. Enable this to keep synchronous handlers from starving the thread
+    /// pool.
+    /// </summary>
+    /// <value>Default: false. A handler continues on the thread pool after the first <c>await</c> that yields.</value>
     public bool UseDedicatedThreads { get; set; }
 
-    /// <summary>Gets or sets the time after which the token of an attempt is canceled. A pause of the process does not count.</summary>
+    /// <summary>Gets or sets how long an attempt can run before its token is canceled, excluding process pauses.</summary>
     /// <value>Default: null, which means no timeout. From 1 ms to 30 days.</value>
     public TimeSpan? Timeout { get; set; }
 
-    /// <summary>Gets or sets the time that running jobs get when the host stops. Then their tokens are canceled.</summary>
+    /// <summary>Gets or sets how long running jobs have to finish during host shutdown before their tokens are canceled.</summary>
     /// <value>
-    /// Default: 5 s. From 0 to 30 days. It ends at the latest 10 s before the <c>ShutdownTimeout</c> of the host, or after half of a timeout
-    /// below 20 s.
+    /// Default: 5 s. From 0 to 30 days. Capped at the host's <c>ShutdownTimeout</c> minus 10 s, or at half that timeout if it is under 20
+    /// s.
     /// </value>
     public TimeSpan ShutdownGrace { get; set; } = ClaimWork.DefaultShutdownGrace;
 
@@ -49,24 +52,26 @@ public sealed class JobOptions
     /// <value>Default: 1 hour. From 1 s to 366 days.</value>
     public TimeSpan Retention { get; set; } = TimeSpan.FromHours(1);
 
-    /// <summary>Gets or sets how long a failed job stays. The value of the newest host applies to all failed jobs of this kind.</summary>
-    /// <value>Default: null, which means until you retry or delete it. From 1 s to 366 days.</value>
+    /// <summary>Gets or sets how long failed jobs are retained. The newest host's value applies to all failed jobs of this kind.</summary>
+    /// <value>Default: null, which keeps them until they are retried or deleted. From 1 s to 366 days.</value>
     public TimeSpan? FailedRetention { get; set; }
 
-    /// <summary>Gets or sets whether the history keeps the arguments, the headers and the result of a job that has succeeded, up to 2 KiB.</summary>
-    /// <value>Default: true. They then stay for up to 31 days. Set it to false for personal data that must not stay.</value>
+    /// <summary>
+    /// Gets or sets whether the history keeps a successful job's arguments, headers and result, if they total at most 2 KiB.
+    /// </summary>
+    /// <value>Default: true, which keeps them for up to 31 days. Set to false for personal data that must not be retained.</value>
     public bool KeepsArgumentsInHistory { get; set; } = true;
 
-    /// <summary>Gets or sets the number of waiting, running and failed jobs at which this kind accepts no more.</summary>
-    /// <value>Default: 1,000,000. From 1 to 5,000,000. The memory of the managers can set a lower limit.</value>
+    /// <summary>Gets or sets the maximum number of waiting, running and failed jobs of this kind. Further jobs are rejected.</summary>
+    /// <value>Default: 1,000,000. From 1 to 5,000,000. Manager memory may impose a lower limit.</value>
     public int MaxJobs { get; set; } = ClaimLimits.DefaultMaxClaims;
 
-    /// <summary>Reads these options from a configuration.</summary>
+    /// <summary>Binds these options from configuration.</summary>
     /// <param name="section">
-    /// A section whose keys are option paths, such as <c>Retry:MaxRetries</c>. A time has the form <c>90s</c> or <c>00:01:30</c>.
-    /// The section can be missing.
+    /// A section whose keys are option paths, such as <c>Retry:MaxRetries</c>. Durations are written as <c>90s</c> or <c>00:01:30</c>. The
+    /// section can be missing.
     /// </param>
-    /// <exception cref="Core.SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
+    /// <exception cref="Core.SwarmException">InvalidArgument: a key is unknown or a value is malformed.</exception>
     public void Bind(IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);

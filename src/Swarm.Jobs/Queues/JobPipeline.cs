@@ -41,7 +41,7 @@ public sealed class JobPipeline
     /// <summary>Enqueues a job from an outbox. Idempotent for at least 5 minutes after the job completes.</summary>
     /// <param name="job">A job from <see cref="CreateOutboxClient"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The job may still be enqueued.</param>
-    /// <returns>Completes when a quorum has stored the job. You can then delete it from the outbox.</returns>
+    /// <returns>A task that completes when the job is committed and can be deleted from the outbox.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: the job is corrupt or has an unknown version. For other codes, see <see cref="IJobClient.EnqueueAsync"/>.
     /// </exception>

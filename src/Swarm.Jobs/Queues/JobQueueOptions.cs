@@ -11,7 +11,7 @@ public sealed class JobQueueOptions
     public const string DefaultName = "default";
 
     /// <summary>Gets or sets how many of the queue's jobs this host runs at a time, across all kinds.</summary>
-    /// <value>Default: 10. From 0 to 10,000. With 0, this host only enqueues.</value>
+    /// <value>From 0 to 10,000. The default is 10. Use 0 for a host that only enqueues.</value>
     public int Concurrency { get; set; } = 10;
 
     /// <summary>Gets the cluster-wide concurrency and rate limits.</summary>

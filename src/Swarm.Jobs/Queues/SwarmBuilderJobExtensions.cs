@@ -35,9 +35,9 @@ public static class SwarmBuilderJobExtensions
     }
 
     /// <summary>Registers a job kind, named after its type, and its handler. Enqueue jobs with <see cref="IJobClient"/>.</summary>
-    /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
+    /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="configure">An optional delegate that configures the job kind.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
@@ -48,10 +48,10 @@ public static class SwarmBuilderJobExtensions
         where THandler : class, IJobHandler<TJob> => builder.AddJob<TJob, THandler>(typeof(TJob).Name, configure);
 
     /// <summary>Registers a job kind with a stable name, so that renaming the type does not affect stored jobs.</summary>
-    /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
+    /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="name">The name of the kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="configure">An optional delegate that configures the job kind.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
@@ -63,10 +63,10 @@ public static class SwarmBuilderJobExtensions
         where THandler : class, IJobHandler<TJob> => builder.AddJob<TJob, THandler>(name, JobJson.Create<TJob>(), configure);
 
     /// <summary>Registers a job kind, named after its type, with a JSON contract. This overload supports trimming and NativeAOT.</summary>
-    /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
+    /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="configure">An optional delegate that configures the job kind.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
@@ -76,11 +76,11 @@ public static class SwarmBuilderJobExtensions
         where THandler : class, IJobHandler<TJob> => builder.AddJob<TJob, THandler>(typeof(TJob).Name, json, configure);
 
     /// <summary>Registers a job kind with a stable name and a JSON contract. This overload supports trimming and NativeAOT.</summary>
-    /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
+    /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <typeparam name="THandler">The handler.</typeparam>
     /// <param name="name">The name of the kind: 1 to 63 letters, digits, dots, hyphens and underscores. Case is ignored.</param>
     /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
-    /// <param name="configure">Sets the options. Default: no changes.</param>
+    /// <param name="configure">An optional delegate that configures the job kind.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJob<TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this ISwarmBuilder builder,
@@ -97,8 +97,8 @@ public static class SwarmBuilderJobExtensions
     }
 
     /// <summary>Registers a job kind that this host only enqueues. Its jobs wait until some host has the handler.</summary>
-    /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
-    /// <param name="name">The name of the kind, as on the hosts that run it. Default: the name of the type.</param>
+    /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
+    /// <param name="name">The kind's name, which must match on the hosts that run it. Defaults to the type name.</param>
     /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
@@ -107,9 +107,9 @@ public static class SwarmBuilderJobExtensions
         builder.AddJobSender(JobJson.Create<TJob>(), name, configure);
 
     /// <summary>Registers an enqueue-only job kind with a JSON contract. This overload supports trimming and NativeAOT.</summary>
-    /// <typeparam name="TJob">The type of the jobs. They are stored as JSON.</typeparam>
+    /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
-    /// <param name="name">The name of the kind, as on the hosts that run it. Default: the name of the type.</param>
+    /// <param name="name">The kind's name, which must match on the hosts that run it. Defaults to the type name.</param>
     /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJobSender<TJob>(
@@ -189,7 +189,9 @@ public static class SwarmBuilderJobExtensions
         return builder.AddJobFailureHandler<EmptyJob, THandler>(schedule, configure);
     }
 
-    /// <summary>Adds code that runs around each enqueue and each attempt of all queues of this host. The first one is the outermost.</summary>
+    /// <summary>
+    /// Adds middleware that wraps every enqueue and attempt on this host, in all queues. The first middleware added is the outermost.
+    /// </summary>
     /// <typeparam name="TMiddleware">The middleware. Its constructor can request scoped services.</typeparam>
     public static ISwarmBuilder AddJobMiddleware<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TMiddleware
@@ -266,7 +268,7 @@ public static class SwarmBuilderJobExtensions
         services.TryAddSingleton<JobSink, ClusterJobSink>();
         services.TryAddSingleton(static s => new SinkJobConnection(s.GetRequiredService<JobSink>()).CreateManager());
 
-        // Each caller gets its own objects, so that the middleware sees its scope.
+        // These are transient so that middleware is resolved from the caller's scope.
         services.TryAddTransient<IJobClient>(CreateClient);
         services.TryAddTransient<IJobBatches>(static s => new JobBatches(CreateClient(s)));
         services.TryAddTransient(static s => new JobPipeline(s));

@@ -5,13 +5,13 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.Jobs;
 
-/// <summary>Checks the arguments and options of applications, before the leader would reject them.</summary>
+/// <summary>Validates arguments and options locally, before they reach the leader.</summary>
 internal static class ClaimArguments
 {
-    /// <summary>Timers support at most 49 days.</summary>
+    /// <summary>The longest allowed timeout. Timers support at most 49 days.</summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
 
-    /// <summary>Checks a key, an id, a group or the name of a lock, and returns it.</summary>
+    /// <summary>Validates and returns a key, ID, group or lock name.</summary>
     public static string CheckKey(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
     {
         ArgumentNullException.ThrowIfNull(text, name);
@@ -20,7 +20,7 @@ internal static class ClaimArguments
             : throw new ArgumentException($"Use a text of 1 to {ClaimLimits.MaxKeyLength} characters, without control characters.", name);
     }
 
-    /// <summary>Converts a checkpoint or a result.</summary>
+    /// <summary>Encodes a checkpoint or result as UTF-8, enforcing the size limit.</summary>
     public static ByteString ToData(string text, [CallerArgumentExpression(nameof(text))] string? name = null)
     {
         ArgumentNullException.ThrowIfNull(text, name);
@@ -36,8 +36,8 @@ internal static class ClaimArguments
         return data;
     }
 
-    /// <summary>Checks an option.</summary>
-    /// <exception cref="OptionsValidationException">The value is out of its range.</exception>
+    /// <summary>Validates that an option is within an inclusive range.</summary>
+    /// <exception cref="OptionsValidationException">The value is out of range.</exception>
     public static void CheckOption<T>(
         object options,
         string work,

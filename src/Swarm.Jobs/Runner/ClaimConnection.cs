@@ -7,7 +7,7 @@ namespace Swarm.Jobs;
 /// The route from this host to the leader, shared by all calls. After an unanswered renewal, the next one is hedged across other routes. One
 /// of them takes over only by responding first, so a leader that is merely slow keeps its calls and its stream. Belongs to one mailbox.
 /// </summary>
-/// <param name="connect">Connects to a manager. Receives the number of failures, to select another manager after each one.</param>
+/// <param name="connect">Connects to a manager. Takes the failure count so that it can try a different manager after each failure.</param>
 /// <param name="isOutdated">Checks whether a new connection would use a better manager.</param>
 internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IRpcConnection, bool> isOutdated)
 {
@@ -16,10 +16,10 @@ internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IR
     private int _failures;
     private bool _isAnswered = true;
 
-    /// <summary>Gets the way on which the leader has confirmed a renewal. Null after a failure.</summary>
+    /// <summary>Gets the route over which the leader confirmed a renewal, or null after a failure.</summary>
     public ClaimRoute? Route { get; private set; }
 
-    /// <summary>Gets the function that connects to further managers for a hedged renewal. It receives the number of failures.</summary>
+    /// <summary>Gets the delegate that connects to additional managers for a hedged renewal, given the failure count.</summary>
     public Func<int, IReadOnlyList<IRpcConnection>> ConnectToAlternatives { get; init; } = static _ => [];
 
     /// <summary>Gets the names of the managers that have left a renewal unanswered so far.</summary>
@@ -60,9 +60,9 @@ internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IR
         return routes;
     }
 
-    /// <summary>Notes the response to a renewal.</summary>
-    /// <param name="route">Its way.</param>
-    /// <param name="term">The term of the leader. Null if a later renewal already has its response.</param>
+    /// <summary>Records a renewal response.</summary>
+    /// <param name="route">The route the response arrived on.</param>
+    /// <param name="term">The leader's term, or null if a later renewal has already been answered.</param>
     public void OnResponse(ClaimRoute route, ulong? term)
     {
         route.IsSilent = false;
@@ -82,7 +82,7 @@ internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IR
         Route.SetTerm(newest);
     }
 
-    /// <summary>Notes the failure of a renewal. Calls that would hang on its way end, too.</summary>
+    /// <summary>Records a failed renewal and cancels calls that would otherwise hang on the same route.</summary>
     public void OnFailure(ClaimRoute route)
     {
         if (route == Route && route.IsSilent)
@@ -117,7 +117,7 @@ internal sealed class ClaimConnection(Func<int, IRpcConnection> connect, Func<IR
     }
 }
 
-/// <summary>The calls to one manager.</summary>
+/// <summary>A connection to one manager, and the state of the calls that use it.</summary>
 #pragma warning disable CA1001 // The token source has no timer.
 internal sealed class ClaimRoute(IRpcConnection connection)
 #pragma warning restore CA1001
@@ -128,22 +128,22 @@ internal sealed class ClaimRoute(IRpcConnection connection)
 
     public Api.Ext.Claims.ClaimsClient Client { get; } = new(connection.Invoker);
 
-    /// <summary>Gets the leadership term of the last renewal. 0 before the first one.</summary>
+    /// <summary>Gets the leader's term as of the last renewal, or 0 before the first renewal.</summary>
     public ulong Term { get; private set; }
 
-    /// <summary>Gets the token for all calls except renewals. It is cancelled when they would wait for a former leader.</summary>
+    /// <summary>Gets the cancellation token for all calls except renewals. It keeps them from waiting on a former leader.</summary>
     public CancellationToken Closing => _closing.Token;
 
-    /// <summary>Gets or sets whether no response has arrived since the start of the last renewal.</summary>
+    /// <summary>Gets or sets whether the route has been silent since the last renewal was sent.</summary>
     public bool IsSilent { get; set; }
 
-    /// <summary>Gets or sets the number of renewals that wait for their responses.</summary>
+    /// <summary>Gets or sets the number of renewals in flight.</summary>
     public int Renewals { get; set; }
 
-    /// <summary>Gets the number of responses on all ways before this one was opened.</summary>
+    /// <summary>Gets the total number of responses received on all routes before this one was opened.</summary>
     public long OpenedAfter { get; init; }
 
-    /// <summary>Gets or sets the number of the last response on this way.</summary>
+    /// <summary>Gets or sets the sequence number of the last response on this route.</summary>
     public long LastResponse { get; set; }
 
     public void SetTerm(ulong term)

@@ -8,14 +8,14 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>Jobs, keys, leader-only work and locks: starts and stops the <see cref="ClaimRunner"/> with the host.</summary>
+/// <summary>Ties the <see cref="ClaimRunner"/>, which runs jobs, keys, leader-only work and locks, to the host's lifetime.</summary>
 internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runner) : HostFeature
 {
     private const string StateName = "jobs-stopped";
 
     private volatile IReadOnlyList<string>? _stoppedProcesses;
 
-    // A cluster that has stopped for another one gives no leases, and the node says why.
+    // A superseded cluster grants no leases, and the node already reports that.
     public override IEnumerable<string> Problems => runner.Problem is { Length: > 0 } problem && !host.IsClusterSuperseded ? [problem] : [];
 
     public override IEnumerable<string> Notices => runner.Quarantines;
@@ -70,7 +70,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
 
     public override Task StopAsync(CancellationToken cancellationToken) => runner.StopAsync(cancellationToken);
 
-    // Without a quorum, no leader learns that this is no crash. The next process then tells it.
+    // Without a quorum, there is no leader to notify of a clean shutdown. Save it so that the next process can report it wasn't a crash.
     private void SaveStop(string[] processes)
     {
         try

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Jobs;
 
-/// <summary>Log messages of leases and claims. Event ids and names are part of the public contract.</summary>
+/// <summary>Log messages for leases and claims. Event IDs and names are part of the public contract.</summary>
 internal static partial class ClaimLog
 {
-    /// <summary>Logs the stop of leader-only work. A host can have too many keys and jobs for that.</summary>
+    /// <summary>Logs that leader-only work is stopping. Keys and jobs can be too numerous to log individually.</summary>
     public static void OnStop(ILogger logger, ClaimRun run)
     {
         if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Shutdown })

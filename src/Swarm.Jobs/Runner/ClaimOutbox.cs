@@ -14,9 +14,9 @@ namespace Swarm.Jobs;
 /// Failed calls are resent, so an outbox needs a session unless all its commands are idempotent. Belongs to one mailbox.
 /// </summary>
 /// <param name="name">Identifies this outbox on the leader.</param>
-/// <param name="mailbox">Runs the work.</param>
-/// <param name="getRoute">Gets the way to the leader. Throws a <see cref="SwarmException"/> if there is none.</param>
-/// <param name="onEmpty">Called when no command waits any more.</param>
+/// <param name="mailbox">The mailbox that this outbox runs on.</param>
+/// <param name="getRoute">Gets the route to the leader, or throws a <see cref="SwarmException"/> if there is none.</param>
+/// <param name="onEmpty">Called when the outbox becomes empty.</param>
 internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
 {
     private const int MaxWaiting = 100_000;
@@ -26,7 +26,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
     private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(2);
 
-    // Slow disks can need this time. If the leader is silent, the renewals end the call much earlier.
+    // Long enough for slow disks. If the leader is unresponsive, failed renewals cancel the call much sooner.
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LinkedList<Pending> _waiting = [];
@@ -36,7 +36,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private long _sessionId;
     private (int Count, TaskCompletionSource Reached)? _expected;
 
-    // The route of the call in flight, while the leader can delay this call.
+    // The route of the in-flight call, if the leader is allowed to delay that call.
     private ClaimRoute? _delayable;
     private bool _isSending;
     private bool _isClosed;
@@ -59,7 +59,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     public static SwarmException ToError(ClaimResult result) =>
         new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
 
-    /// <summary>Adds a command of a caller.</summary>
+    /// <summary>Queues a command on behalf of a caller.</summary>
     /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
     public void Add(ClaimCommand command, TaskCompletionSource<ClaimResult> response)
     {
@@ -73,9 +73,9 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         Add(new Pending(command, response, mailbox.Time.GetTimestamp(), IsReport: false, IsUrgent: true));
     }
 
-    /// <summary>Adds a command that is sent until the leader responds. The claims of the host limit their number.</summary>
+    /// <summary>Queues a report, which is retried until the leader responds. The backlog is bounded by the host's claims.</summary>
     /// <param name="response">Receives the result.</param>
-    /// <param name="isUrgent">False for the success of a job for which nothing waits, as far as this host knows.</param>
+    /// <param name="isUrgent">False when reporting a successful job that, as far as this host knows, nothing is waiting on.</param>
     public void Report(ClaimCommand command, TaskCompletionSource<ClaimResult>? response = null, bool isUrgent = true) =>
         Add(new Pending(command, response, Added: 0, IsReport: true, isUrgent));
 
@@ -136,7 +136,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
         if (!_isSending)
         {
-            // The call starts in a later turn, so that it contains all commands that are already in the mailbox.
+            // Send in a later mailbox turn, so that the batch includes all commands already posted.
             _isSending = true;
             mailbox.Post(SendAllAsync);
         }
@@ -155,7 +155,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
             }
             catch (Exception e) when (ManagerCalls.AsCallError(e) is { } failure)
             {
-                // After a pause of the process, the first failure says nothing about the leader.
+                // The first failure may be caused by a process pause rather than by the leader.
                 if (++failures > 1)
                 {
                     FailOldCommands(failure);
@@ -174,7 +174,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         onEmpty();
     }
 
-    // Busy callers send their next commands right after their results. Without this wait, the first of them would get a call for itself.
+    // Busy callers send another command as soon as they get a result. Wait briefly so that the first one isn't sent in a batch of one.
     private async Task LingerAsync(int completed)
     {
         if (completed < MinBusyBatch || _waiting.Count >= ClaimLimits.MaxBatch)
@@ -274,7 +274,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         }
         catch (Exception e) when (ManagerCalls.AsCallError(e) is not null)
         {
-            // The delay also ends by itself.
+            // Safe to ignore, because the leader's delay expires anyway.
         }
     }
 

@@ -6,11 +6,13 @@ using Swarm.Runtime;
 
 namespace Swarm.Jobs;
 
-/// <summary>Adds the work of claims to a host: queues, keyed work, leader-only work and locks.</summary>
+/// <summary>Registers claim-based work with a host: queues, keyed work, leader-only work and locks.</summary>
 internal static class ClaimRegistration
 {
-    /// <summary>Checks the name of new work, and adds what all work needs. The caller adds its <see cref="ClaimWork"/>.</summary>
-    /// <returns>The id of the work.</returns>
+    /// <summary>
+    /// Validates a new work name and registers the shared services. The caller registers the <see cref="ClaimWork"/> itself.
+    /// </summary>
+    /// <returns>The work ID.</returns>
     public static string AddClaims(this ISwarmBuilder builder, WorkKind kind, string name, Type? type)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -76,7 +78,7 @@ internal static class ClaimRegistration
             );
     }
 
-    /// <exception cref="InvalidOperationException">The application has also added the type with <c>AddHostedService</c>.</exception>
+    /// <exception cref="InvalidOperationException">The type is also registered with <c>AddHostedService</c>.</exception>
     public static void RequireNoHostedService<T>(IServiceCollection services, string method)
     {
         if (services.Any(static s => s.ServiceType == typeof(IHostedService) && !s.IsKeyedService && s.ImplementationType == typeof(T)))

@@ -3,7 +3,9 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>One execution of a claim on this host: one attempt of a job, one start of a key, or one hold of a lock. Belongs to one mailbox.</summary>
+/// <summary>
+/// One execution of a claim on this host: a job attempt, a key activation or a lock acquisition. Confined to one mailbox.
+/// </summary>
 #pragma warning disable CA1001 // A stop request can arrive after the work has ended. So the source of the token is never disposed.
 internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 #pragma warning restore CA1001
@@ -13,7 +15,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     private volatile bool _hasBegun;
     private volatile bool _isGone;
 
-    /// <summary>Gets or sets the job whose handler has started the calling code. Null for other code.</summary>
+    /// <summary>Gets or sets the job running in the current async context, or null outside a job handler.</summary>
     public static ClaimRun? Current
     {
         get => Running.Value;
@@ -22,20 +24,20 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
     public string Id => id;
 
-    /// <summary>Gets the claim as the leader has granted it. Any thread can read it.</summary>
+    /// <summary>Gets the claim as granted by the leader. Safe to read from any thread.</summary>
     public Claim Claim => claim;
 
     public ClaimWork Work => work;
 
     public CancellationTokenSource Cancellation { get; } = new();
 
-    /// <summary>Gets or sets the deadline of the lease. It is set before the work starts, and changes when the claim becomes long.</summary>
+    /// <summary>Gets or sets the lease deadline. Set before the work starts, and replaced when the claim becomes long-running.</summary>
     public LeaseDeadline? Lease { get; set; }
 
-    /// <summary>Gets whether no other host can have the claim now, by the clock. Thread-safe.</summary>
+    /// <summary>Gets whether this host still holds the claim exclusively, according to the local clock. Thread-safe.</summary>
     public bool IsHeld => !_isGone && Lease is { IsValid: true };
 
-    /// <summary>Gets or sets whether the code of the application has got a thread. Thread-safe.</summary>
+    /// <summary>Gets or sets whether the application code has been given a thread. Thread-safe.</summary>
     public bool HasBegun
     {
         get => _hasBegun;
@@ -46,10 +48,10 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
     public DateTimeOffset AssignedAt { get; init; }
 
-    /// <summary>Gets or sets whether the leader has stored that the claim is long.</summary>
+    /// <summary>Gets or sets whether the leader has recorded the claim as long-running.</summary>
     public bool IsLong { get; set; }
 
-    /// <summary>Gets or sets the time until which a long claim lasts after the loss of its lease. Null while it belongs to a valid one.</summary>
+    /// <summary>Gets or sets when a long-running claim expires after its lease is lost, or null while it has a valid lease.</summary>
     public DateTimeOffset? KeptUntil { get; set; }
 
     /// <summary>Gets or sets whether the host has lost a lease during this run.</summary>
@@ -58,27 +60,27 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Gets or sets the job whose handler holds this lock.</summary>
     public ClaimRun? Caller { get; set; }
 
-    /// <summary>Gets or sets why the work must stop. Null if it need not.</summary>
+    /// <summary>Gets or sets why the work must stop, or null if no stop has been requested.</summary>
     public StopReason? Stop { get; set; }
 
-    /// <summary>Gets or sets the time after which the work has ignored its stop request.</summary>
+    /// <summary>Gets or sets the deadline for the work to honor its stop request.</summary>
     public DateTimeOffset OverdueAt { get; set; }
 
-    /// <summary>Gets or sets the time at which this job has started, or at which a timer has first found this key starting.</summary>
+    /// <summary>Gets or sets when the job started or, for a key, when the timer first saw it starting.</summary>
     public DateTimeOffset? StartingSince { get; set; }
 
     public bool IsOverdue { get; set; }
 
-    /// <summary>Gets or sets what the history keeps of this attempt. Null until the handler of a job has ended.</summary>
+    /// <summary>Gets or sets the history entry for this attempt, or null until the job handler finishes.</summary>
     public JobRun? Measured { get; set; }
 
     /// <summary>Gets or sets whether the current stream has sent the claim.</summary>
     public bool IsConfirmed { get; set; }
 
-    /// <summary>Gets or sets the receiver of the response to the last report. Null if nobody waits for it.</summary>
+    /// <summary>Gets or sets the completion source for the final report's response, or null if nothing is awaiting it.</summary>
     public TaskCompletionSource<ClaimResult>? Reported { get; set; }
 
-    /// <summary>Notes that the claim no longer belongs to this run.</summary>
+    /// <summary>Records that this run no longer holds the claim.</summary>
     public void SetGone() => _isGone = true;
 
     /// <summary>Creates a command that identifies this holder. The caller adds the action. Thread-safe.</summary>
@@ -90,10 +92,10 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
             FencingToken = claim.FencingToken,
         };
 
-    /// <summary>Creates the report that gives the claim back without counting a failure.</summary>
+    /// <summary>Creates a report that releases the claim without counting a failure.</summary>
     public ClaimCommand CreateRelease(long delayMs = 0) => CreateReport().WithReleased(new() { DelayMs = delayMs, Run = Measured });
 
-    /// <summary>Creates the report of a failed attempt.</summary>
+    /// <summary>Creates a report for a failed attempt.</summary>
     public ClaimCommand CreateFailure(Exception error, uint failures, TimeSpan delay)
     {
         ClaimCommand report = CreateReport();
@@ -111,12 +113,12 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 
 internal enum RunStage
 {
-    /// <summary>Too many other keys are starting or have just started, or the job's queue is at its concurrency.</summary>
+    /// <summary>Waiting because key startup is being throttled or the job's queue is at its concurrency limit.</summary>
     Queued,
     Starting,
     Running,
 
-    /// <summary>The work of a key has returned. It does not run again with the same token, so the host keeps the claim.</summary>
+    /// <summary>The key's work has returned. The host keeps the claim but does not rerun it under the same fencing token.</summary>
     Returned,
     Ended,
 }
@@ -128,10 +130,10 @@ internal enum StopReason
     TimedOut,
     Shutdown,
 
-    /// <summary>The claim no longer belongs to this host, or will not in a moment.</summary>
+    /// <summary>This host has lost the claim or is about to.</summary>
     Lost,
 }
 
-/// <summary>The work of a claim has not started, because the claim was lost while the work waited for a thread.</summary>
+/// <summary>Thrown when a claim is lost while its work is still waiting for a thread. The work has not run.</summary>
 #pragma warning disable CA1032, CA1064 // Only the runner throws and catches it.
 internal sealed class ClaimLostException : Exception;

@@ -6,22 +6,24 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-// The calls of the application: commands, lists, and waits for the end of a job.
+// Application-facing calls: sending commands, listing claims and waiting for jobs to finish.
 internal sealed partial class ClaimRunner
 {
     private readonly ClaimWatchers _watchers = new();
 
-    /// <summary>Gets the function that starts the node and this runner, if a call comes first. Its task completes after the start.</summary>
+    /// <summary>Gets the delegate that starts the node and this runner on demand. Its task completes once they have started.</summary>
     public Func<Task> StartNode { get; init; } = static () => Task.CompletedTask;
 
-    /// <summary>Gets how long a call waits for the first lease, while the application starts.</summary>
+    /// <summary>Gets how long a call waits for the first lease during application startup.</summary>
     public TimeSpan StartTimeout { get; init; }
 
-    /// <summary>Gets the calls of the application that have waited for a long time. Thread-safe.</summary>
+    /// <summary>Gets the application calls that have been waiting for a long time. Thread-safe.</summary>
     public LongWaits Waits { get; } = new();
 
-    /// <summary>Before the application has started, starts the node and waits for the cluster. Call it before each call. Thread-safe.</summary>
-    /// <exception cref="SwarmException">The node cannot start.</exception>
+    /// <summary>
+    /// During application startup, starts the node and waits for the cluster. Await this before calling the leader. Thread-safe.
+    /// </summary>
+    /// <exception cref="SwarmException">The node failed to start.</exception>
     public Task WaitForStartAsync(CancellationToken cancellationToken)
     {
         if (_hasHadLease)
@@ -32,7 +34,7 @@ internal sealed partial class ClaimRunner
         Task start = StartNode();
         return Mailbox.RunAsync(async () =>
         {
-            // After a power failure, the other hosts can start much later. An error would end this application before they are there.
+            // After a power failure, other hosts may come up much later. Keep waiting, because an error would terminate the application.
             while (!_hasHadLease && !HostStarted.IsCancellationRequested && !IsStopping && !start.IsFaulted)
             {
                 if (_phase == Phase.Running && _clock.Now - _startedAt >= StartTimeout)
@@ -51,13 +53,13 @@ internal sealed partial class ClaimRunner
         });
     }
 
-    /// <summary>Sends a command of the application. Thread-safe.</summary>
+    /// <summary>Sends an application command to the leader. Thread-safe.</summary>
     /// <returns>The claim, if the command reads one.</returns>
-    /// <exception cref="SwarmException">The leader has rejected the command, or did not respond.</exception>
+    /// <exception cref="SwarmException">The leader rejected the command or did not respond.</exception>
     public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken) =>
         (await SendAsync(command, cancellationToken)).Claim;
 
-    /// <summary>Does the same, and returns the whole result. After the start, commands are sent in the order of the calls.</summary>
+    /// <summary>Sends a command and returns the full result. After startup, commands are sent in call order. Thread-safe.</summary>
     public async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
         await WaitForStartAsync(cancellationToken);
@@ -67,9 +69,12 @@ internal sealed partial class ClaimRunner
         return await response.Task;
     }
 
-    /// <summary>Waits until a claim neither waits nor runs, or the caller has seen enough. The leader tells this host when to read it again. Thread-safe.</summary>
-    /// <returns>The claim. Null if it does not exist.</returns>
-    /// <exception cref="SwarmException">No leader has responded.</exception>
+    /// <summary>
+    /// Waits until a claim is no longer waiting or running, or satisfies <c>isEnough</c>. Rereads it when notified by the leader.
+    /// Thread-safe.
+    /// </summary>
+    /// <returns>The claim, or null if it does not exist.</returns>
+    /// <exception cref="SwarmException">No leader responded.</exception>
     public async Task<Claim?> WaitForEndAsync(string work, string key, Func<Claim, bool> isEnough, CancellationToken cancellationToken)
     {
         ClaimRun? caller = ClaimRun.Current;
@@ -106,7 +111,8 @@ internal sealed partial class ClaimRunner
                     Waits.Set(call, caller, claim);
                 }
 
-                // Only these callers can wait for themselves. To find that, the health check needs the present reason of the wait.
+                // Only job handlers and startup code can deadlock here. Poll so that the health check knows why the claim is currently
+                // waiting.
                 bool canBlockItself = caller is not null || !HostStarted.IsCancellationRequested;
                 using ITimer? recheck = canBlockItself
                     ? ApplicationTime.CreateTimer(_ => watcher.Wake(), null, LongWaits.MinTime, Timeout.InfiniteTimeSpan)
@@ -121,7 +127,7 @@ internal sealed partial class ClaimRunner
     }
 
     /// <summary>Lists claims. Thread-safe.</summary>
-    /// <exception cref="SwarmException">No leader has responded.</exception>
+    /// <exception cref="SwarmException">No leader responded.</exception>
     public async Task<List<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken)
     {
         await WaitForStartAsync(cancellationToken);
@@ -155,7 +161,7 @@ internal sealed partial class ClaimRunner
         }
     }
 
-    /// <summary>Sends a command whose result nobody needs. It is repeated until the leader responds. Thread-safe.</summary>
+    /// <summary>Sends a fire-and-forget command, retrying until the leader responds. Thread-safe.</summary>
     public void Report(ClaimCommand command) => Mailbox.Post(() => Reports.Report(command));
 
     private static async Task<List<Claim>> ReadListAsync(ClaimRoute route, ListClaimsRequest request, CancellationToken cancellationToken)

@@ -7,7 +7,7 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-// The renewals of the lease, and the stream of its claims.
+// Lease renewal and the lease's claim stream.
 internal sealed partial class ClaimRunner
 {
     private const int UnsupportedLimit = 8;
@@ -15,7 +15,7 @@ internal sealed partial class ClaimRunner
     private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
 
-    // A pause explains only one lost lease, and only for a short time.
+    // A process pause is blamed for at most one lost lease, and only within this window.
     private static readonly TimeSpan PauseMemory = TimeSpan.FromSeconds(10);
     private static readonly ByteString Padding = ByteString.CopyFrom(new byte[ClaimLimits.RenewalPaddingBytes]);
 
@@ -35,25 +35,25 @@ internal sealed partial class ClaimRunner
     private bool _isUnsupported;
     private int _unsupportedCount;
 
-    /// <summary>Gets or sets whether this host takes no work, because its cluster has not reported a restore yet.</summary>
+    /// <summary>Gets or sets whether this host declines work until the cluster reports that a backup has been restored.</summary>
     public bool WaitsForRestore { get; set; }
 
-    // Work cannot end without a thread. After the request to stop, it would then run nowhere, so the host waits much shorter.
+    // Work can't finish while the thread pool is starved. During shutdown that would leave it running nowhere, so give up much sooner.
     private bool MustGiveUpLease =>
         Host?.Load.ThreadPoolDelay >= (_phase == Phase.Running ? LeaseTimes.MaxStandstill : LeaseTimes.MaxStandstillAtStop)
         && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping
         && !IsAlone(_lease.LeaseId);
 
     /// <summary>Waits until this host has a lease.</summary>
-    /// <returns>Its id, and a token that is cancelled in the mailbox when it is lost.</returns>
-    /// <exception cref="SwarmException">No leader has responded.</exception>
+    /// <returns>The lease ID, and a token that is canceled on the mailbox when the lease is lost.</returns>
+    /// <exception cref="SwarmException">No leader responded.</exception>
     public Task<(string Id, CancellationToken Lost)> GetLeaseAsync(CancellationToken cancellationToken) =>
         RetryAsync(
             _ => _lease.IsHeld ? Task.FromResult((_lease.LeaseId, _leaseLost.Token)) : throw CreateNoLeaseError(),
             cancellationToken
         );
 
-    // The lease creates the work of this host. So no call starts without it, except during a backoff.
+    // Acquiring the lease registers this host's work with the leader, so calls require a lease, except during a backoff.
     private ClaimRoute GetRoute()
     {
         // Only a renewal replaces a broken route.
@@ -99,7 +99,7 @@ internal sealed partial class ClaimRunner
 
     private void CheckLease()
     {
-        // The time is read first, because a second node can join at any moment.
+        // Read the clock before checking IsAlone, because a second node can join at any moment.
         DateTimeOffset now = _clock.Now;
         if (_lease.IsHeld && now - _lease.RenewedAt >= _times.HedgeDelay && IsAlone(_lease.LeaseId))
         {
@@ -176,7 +176,7 @@ internal sealed partial class ClaimRunner
 
     private RenewLeaseRequest CreateRenewal()
     {
-        // A job can end its process in its first attempt, while a new cluster has only two voters.
+        // Wait for more managers, because a job's first attempt could crash the process while a new cluster has only two voters.
         _hasEnoughManagers = _hasEnoughManagers || !IsClusterFragile() || _clock.Now - _startedAt >= MaxWaitForManagers;
         var request = new RenewLeaseRequest
         {
@@ -191,7 +191,8 @@ internal sealed partial class ClaimRunner
         };
         _hasSaidStarting = request.IsStarting;
 
-        // After a failure, the lease has little time left. And a host without a stream opens one only after the response.
+        // Don't let the leader hold the response if a failure has left the lease short of time, or if we need the response to open a
+        // stream.
         request.CanWait =
             _phase == Phase.Running
             && !request.IsStarting
@@ -255,7 +256,7 @@ internal sealed partial class ClaimRunner
     {
         try
         {
-            // A later response could not extend the lease. But a call that ends cancels a creation that waits for slow disks.
+            // A response after StopAfter can't extend the lease. Creation gets longer, because a timeout would cancel it on slow disks.
             TimeSpan timeout = request.Create is null ? _times.StopAfter : _times.Duration;
             using AsyncUnaryCall<RenewLeaseResponse> call = route.Client.RenewAsync(
                 request,
@@ -325,7 +326,7 @@ internal sealed partial class ClaimRunner
 
     private void CheckProgress(RenewLeaseResponse response, ClaimRoute route)
     {
-        // Nobody else could take over the work of the only node.
+        // In a single-node cluster, no other host could take over the work.
         if (_phase >= Phase.Releasing || (!_stalls.IsBackingOff && (!_lease.IsHeld || IsAlone(_lease.LeaseId))))
         {
             return;
@@ -346,7 +347,7 @@ internal sealed partial class ClaimRunner
 
     private void OnRenewalFailed(SwarmException error)
     {
-        // A manager that is still joining gives the same response. The next attempts use other managers.
+        // A manager that is still joining also returns Unimplemented, so retry through other managers before reporting it.
         _unsupportedCount = error.Code == SwarmErrorCode.Unimplemented ? Math.Min(_unsupportedCount, UnsupportedLimit) + 1 : 0;
         if (_unsupportedCount == UnsupportedLimit && !_isUnsupported)
         {

@@ -3,7 +3,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-// An idle host that is the whole cluster stops renewing its lease.
+// Suspends lease renewals while the host of a single-node cluster is idle.
 internal sealed partial class ClaimRunner
 {
     // Renewals also fetch the cluster's problems, which the leader caches for a second.

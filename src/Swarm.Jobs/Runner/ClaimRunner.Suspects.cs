@@ -5,7 +5,7 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Jobs;
 
-// The extra reports of claims that may have crashed their last host. Ordinary claims send none of them.
+// Extra reporting for claims suspected of crashing their previous host.
 internal sealed partial class ClaimRunner
 {
     /// <summary>Gets the descriptions of the cluster's quarantined work. Thread-safe.</summary>

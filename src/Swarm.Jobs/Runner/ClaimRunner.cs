@@ -9,8 +9,9 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Renews the lease of this host, receives its claims, and runs them, as <see cref="LeaseMachine"/> and <see cref="ClaimRunsMachine"/> decide. It
-/// also decides the order of the steps of a stop. <see cref="ClaimHostFeature"/> starts and stops it. Members belong to <see cref="Mailbox"/>, unless they are marked as thread-safe.
+/// Renews this host's lease, receives its claims and runs them, as directed by <see cref="LeaseMachine"/> and
+/// <see cref="ClaimRunsMachine"/>. Also sequences shutdown. Started and stopped by <see cref="ClaimHostFeature"/>. Members must be used on
+/// <see cref="Mailbox"/> unless marked thread-safe.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Work can use the tokens after the end of the host. Their sources have no timers.")]
 internal sealed partial class ClaimRunner
@@ -18,7 +19,7 @@ internal sealed partial class ClaimRunner
     // With nothing left to report, a stopping host does not wait long for a cluster that is down. Its lease expires by itself.
     private const int MaxFailuresAtShutdown = 3;
 
-    // The time for the last reports, after the host has given up.
+    // How long final reports may take after the shutdown timeout expires.
     private static readonly TimeSpan LastChance = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
@@ -43,13 +44,13 @@ internal sealed partial class ClaimRunner
     private DateTimeOffset _startedAt;
 
     /// <summary>Creates a runner.</summary>
-    /// <param name="work">The work that this host has.</param>
-    /// <param name="connection">The way to the leader.</param>
-    /// <param name="mailboxes">Creates mailboxes. Also provides the clock.</param>
-    /// <param name="hostId">Identifies this start of the application: letters and digits.</param>
-    /// <param name="times">The times of the lease.</param>
-    /// <param name="logger">Receives events of the work.</param>
-    /// <param name="stopTimes">The limits for the stop. Default: none.</param>
+    /// <param name="work">The work registered on this host.</param>
+    /// <param name="connection">The connection to the leader.</param>
+    /// <param name="mailboxes">Creates mailboxes and provides the clock.</param>
+    /// <param name="hostId">An alphanumeric ID that is unique to this run of the application.</param>
+    /// <param name="times">The lease timings.</param>
+    /// <param name="logger">The logger.</param>
+    /// <param name="stopTimes">The shutdown deadlines, or null for none.</param>
     public ClaimRunner(
         IReadOnlyList<ClaimWork> work,
         ClaimConnection connection,
@@ -83,7 +84,7 @@ internal sealed partial class ClaimRunner
         New,
         Running,
 
-        // Other hosts get the work, but the application still makes calls and holds locks.
+        // Work is moving to other hosts, but the application can still make calls and hold locks.
         HandingOver,
         Stopping,
         Releasing,
@@ -94,13 +95,13 @@ internal sealed partial class ClaimRunner
 
     public ILogger Logger { get; }
 
-    /// <summary>Gets the outbox for reports and locks. They must not wait behind a flood of jobs.</summary>
+    /// <summary>Gets the outbox for reports and locks. It is separate so that they don't queue behind a flood of jobs.</summary>
     public ClaimOutbox Reports { get; }
 
-    /// <summary>Gets the owners of keys. Thread-safe.</summary>
+    /// <summary>Gets the key ownership table. Thread-safe.</summary>
     public KeyOwners Owners { get; } = new();
 
-    /// <summary>Gets the keys that run on this host. Thread-safe.</summary>
+    /// <summary>Gets the keys running on this host. Thread-safe.</summary>
     public LocalKeys LocalKeys { get; } = new();
 
     public Func<WebEndpoint?> FindWebEndpoint { get; init; } = static () => null;
@@ -110,40 +111,44 @@ internal sealed partial class ClaimRunner
     /// <summary>Gets the source of load samples. Without one, the host never counts as overloaded.</summary>
     public HostFeatureContext? Host { get; init; }
 
-    /// <summary>Gets the clock for the code of the application. Its timers must not run that code on a vital thread. Thread-safe.</summary>
+    /// <summary>
+    /// Gets the clock for application code, whose timer callbacks must stay off the runner's dedicated threads. Thread-safe.
+    /// </summary>
     public TimeProvider ApplicationTime => _mailboxes.Time;
 
-    /// <summary>Gets the text for the health check. It is empty if all is well. Thread-safe.</summary>
+    /// <summary>Gets the health check message, or an empty string if healthy. Thread-safe.</summary>
     public string Problem => _healthProblem;
 
-    /// <summary>Gets a token that is cancelled when the application has started. Until then, the host gets only locks.</summary>
+    /// <summary>Gets a token that is canceled when the application has started. Until then, the host is granted only locks.</summary>
     public CancellationToken HostStarted { get; init; } = new(canceled: true);
 
-    /// <summary>Gets the function that checks whether a lease belongs to a host that is the whole cluster.</summary>
+    /// <summary>Gets the delegate that checks whether a lease belongs to the cluster's only node.</summary>
     public Func<string, bool> IsAlone { get; init; } = static _ => false;
 
-    /// <summary>Gets the function that checks whether the cluster lacks managers, so that the end of one process would lose its state.</summary>
+    /// <summary>
+    /// Gets the delegate that checks whether the cluster has too few managers for its state to survive the loss of one process.
+    /// </summary>
     public Func<bool> IsClusterFragile { get; init; } = static () => false;
 
     /// <summary>Gets whether this host runs work that a crash would count against. Thread-safe.</summary>
     public bool CountsCrashes => _work.Any(static work => !work.Rules.IsHeldByCaller);
 
-    /// <summary>Gets the id of this start of the application. Thread-safe.</summary>
+    /// <summary>Gets the ID of this run of the application. Thread-safe.</summary>
     public string ProcessId => _lease.ProcessId;
 
-    /// <summary>Gets whether the host has begun to stop.</summary>
+    /// <summary>Gets whether the host has begun shutting down.</summary>
     public bool IsStopping => _phase > Phase.Running;
 
     private WorkProblemLog Problems { get; }
 
-    /// <summary>Gets whether the leader has confirmed the last renewal, and the host no longer waits for more managers. Thread-safe.</summary>
+    /// <summary>Gets whether the host has a confirmed lease and is no longer waiting for more managers. Thread-safe.</summary>
     public bool HasLease => _hasLease && _hasEnoughManagers;
 
     /// <summary>Gets the number of leases that this host has lost.</summary>
     public int LostLeases => _lease.LostLeases;
 
-    /// <summary>Starts to request a lease. Thread-safe.</summary>
-    /// <param name="stoppedProcesses">The earlier processes of this node that have stopped normally.</param>
+    /// <summary>Starts acquiring a lease. Thread-safe.</summary>
+    /// <param name="stoppedProcesses">The IDs of this node's earlier processes that shut down cleanly.</param>
     public void Start(IReadOnlyList<string> stoppedProcesses)
     {
         Mailbox.Post(() =>
@@ -161,7 +166,7 @@ internal sealed partial class ClaimRunner
         HostStarted.Register(() =>
             Mailbox.Post(() =>
             {
-                // A first request that is not sent yet needs no second one.
+                // Renew early only if the leader was told that the host is still starting.
                 if (_hasSaidStarting)
                 {
                     _lease.Hurry();
@@ -171,11 +176,11 @@ internal sealed partial class ClaimRunner
         );
     }
 
-    /// <summary>Takes no more work, and begins to stop what runs. Calls and locks continue. Thread-safe.</summary>
+    /// <summary>Stops accepting work and begins stopping running work. Calls and locks remain available. Thread-safe.</summary>
     public void BeginStop() => Mailbox.Post(HandOver);
 
-    /// <summary>Waits until jobs and keys have ended, ignore their stop request, or have no time left. Thread-safe.</summary>
-    /// <param name="cancellationToken">Ends all grace periods.</param>
+    /// <summary>Waits until all jobs and keys have finished, are overdue or have run out of time. Thread-safe.</summary>
+    /// <param name="cancellationToken">Cuts all grace periods short.</param>
     public Task DrainAsync(CancellationToken cancellationToken) =>
         Mailbox.RunAsync(async () =>
         {
@@ -190,21 +195,21 @@ internal sealed partial class ClaimRunner
         });
 
     /// <summary>Stops all work, then releases the lease. Thread-safe.</summary>
-    /// <param name="cancellationToken">Ends all grace periods, and a moment later the wait.</param>
+    /// <param name="cancellationToken">Cuts all grace periods short, and abandons the wait shortly afterward.</param>
     public Task StopAsync(CancellationToken cancellationToken) => Mailbox.RunAsync(() => StopInMailboxAsync(cancellationToken));
 
-    /// <summary>Runs code of the application outside of this mailbox, because it can block.</summary>
-    /// <exception cref="ClaimLostException">The claim was lost while the code waited for a thread. It has not run.</exception>
+    /// <summary>Runs application code off the mailbox, because it may block.</summary>
+    /// <exception cref="ClaimLostException">The claim was lost while waiting for a thread, so the code did not run.</exception>
     public Task RunApplicationCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunApplicationCodeAsync(run.Claim.Work, () =>
         {
             run.HasBegun = true;
             return run.IsHeld ? code() : Task.FromException(new ClaimLostException());
         });
 
-    /// <summary>Runs code of the application on a thread of its own, until its first wait. Thread-safe.</summary>
+    /// <summary>Runs application code on a dedicated thread until it first yields. Thread-safe.</summary>
     public Task RunBlockingCodeAsync(ClaimRun run, Func<Task> code) => _mailboxes.RunBlockingCodeAsync(run.Claim.Work, code);
 
-    /// <summary>Reads or logs an exception outside of this mailbox, because its members are code of the application.</summary>
+    /// <summary>Builds a failure report off the mailbox, because reading or logging an exception can run application code.</summary>
     public async Task<ClaimCommand> ReportFailureAsync(ClaimRun run, Func<ClaimCommand> createReport)
     {
         ClaimCommand? report = null;
@@ -342,7 +347,7 @@ internal sealed partial class ClaimRunner
         _healthProblem = FindProblem();
     }
 
-    // One step serves all inputs that are in the mailbox.
+    // Coalesce steps, since one handles all inputs already in the mailbox.
     private void PostStep()
     {
         if (!_isStepPosted)
@@ -380,7 +385,7 @@ internal sealed partial class ClaimRunner
             Mailbox.Post(() => RenewAsync(renewal, request));
         }
 
-        // This clock can jump forward. So the delay is calculated again, also if the due time has not changed.
+        // The lease clock can jump forward, so recompute the delay even if the due time is unchanged.
         _timer.Set(null);
         if (!TrySleep())
         {
@@ -398,7 +403,7 @@ internal sealed partial class ClaimRunner
             return;
         }
 
-        // The other services have stopped, so nothing would dispose a lock that is overdue.
+        // Don't wait for overdue locks. The other services have stopped, so nothing will dispose them.
         if (_phase < Phase.Stopping || _runs.Executing.Any(static run => run is not { IsOverdue: true, Work.Rules.IsHeldByCaller: true }))
         {
             return;
@@ -410,7 +415,7 @@ internal sealed partial class ClaimRunner
             return;
         }
 
-        // Without a release, the work of this lease would wait for its end.
+        // Wait for the requested lease so that we can release it. Otherwise its work would be stuck until it expires.
         if (_lease.IsRequested && _lease.Failures < MaxFailuresAtShutdown)
         {
             _lease.Hurry();
@@ -423,7 +428,7 @@ internal sealed partial class ClaimRunner
         }
         else if (_phase == Phase.Stopping && Reports.IsEmpty)
         {
-            // The release ends all claims at once. So no lock may start from now on.
+            // Releasing the lease drops all its claims, so no lock may be granted from here on.
             _phase = Phase.Releasing;
             CloseStream();
             _lease.Hurry();
@@ -467,7 +472,7 @@ internal sealed partial class ClaimRunner
             return;
         }
 
-        // IsHeld reads the clock, so each run is asked once.
+        // IsHeld depends on the clock, so evaluate it only once per run.
         ILookup<bool, ClaimRun> byHold = overdue.ToLookup(static run => run.IsHeld);
         if (byHold[false].ToList() is { Count: > 0 } lost)
         {
@@ -488,7 +493,7 @@ internal sealed partial class ClaimRunner
             return "Some tokens are not cancelled yet, because the callbacks of other tokens block. Make these callbacks short";
         }
 
-        // Work that waits for a thread cannot end, although it obeys its token.
+        // Work that is waiting for a thread can't finish even if it honors its token.
         return Host?.Load is { Cause: not (Overload.None or Overload.Disk) } load
             ? $"The host is overloaded: {load.Problem}"
             : "It ignores its stop request. Pass the cancellation token to all calls, and dispose each lock";
@@ -499,7 +504,7 @@ internal sealed partial class ClaimRunner
         ClaimCommand report;
         try
         {
-            // The lease can have expired since the decision to start.
+            // The lease may have expired since the start was queued.
             report = run.Stop is null ? await RunWorkAsync(run) : run.CreateRelease();
         }
         catch (ClaimLostException)
@@ -508,7 +513,7 @@ internal sealed partial class ClaimRunner
         }
         catch (Exception e)
         {
-            // The text of an exception and the loggers are code of the application, too. One job must not stop all hosts in turn.
+            // Exception members and loggers are application code and can throw. Don't let one job take down each host in turn.
             var error = new InvalidOperationException($"{e.GetType().Name} was thrown while its error was read or logged");
             report = run.CreateFailure(error, run.Claim.Failures + 1, SwarmDefaults.RestartDelay);
             report.Failed.IsFinal = true;

@@ -6,13 +6,14 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Compares the claims of this host with what it runs, and starts and stops the difference. Deterministic state machine without clock or I/O.
-/// Not thread-safe.
+/// Reconciles this host's running work with its assigned claims. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <remarks>An ended run stays until the stream has removed its claim. So a claim that is sent again does not run twice with the same token.</remarks>
+/// <remarks>
+/// A finished run is tracked until the stream removes its claim, so a resent claim can't run twice with the same fencing token.
+/// </remarks>
 internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes times, WorkDeadlines stopTimes)
 {
-    /// <summary>After this time, a key that is starting no longer delays other keys.</summary>
+    /// <summary>The longest that a starting key can hold up other keys.</summary>
     public static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(30);
 
     private const int MaxKeysInHandover = 250;
@@ -35,25 +36,25 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private bool _isOutOfTime;
     private ulong _index;
 
-    /// <summary>Gets the actions for the adapter, in order.</summary>
+    /// <summary>Gets the actions for the runner to execute, in order.</summary>
     public Queue<RunOutput> Outputs { get; } = new();
 
-    /// <summary>Gets the runs whose code has not ended.</summary>
+    /// <summary>Gets the runs whose code is still executing.</summary>
     public IReadOnlyCollection<ClaimRun> Executing => _executing;
 
-    /// <summary>Gets the runs that ignore their stop request.</summary>
+    /// <summary>Gets the runs that have not stopped in time.</summary>
     public IEnumerable<ClaimRun> Overdue => _stopping.Where(static run => run.IsOverdue);
 
     /// <summary>Gets the keys that are still starting after <see cref="MaxStartTime"/>.</summary>
     public IReadOnlyCollection<ClaimRun> SlowStarts => _slowStarts;
 
-    /// <summary>Gets the time for <see cref="StartDelayed"/>. Null if no key waits for it.</summary>
+    /// <summary>Gets when to call <see cref="StartDelayed"/>, or null if no key is being throttled.</summary>
     public DateTimeOffset? NextStart => _pace.NextTimer;
 
-    /// <summary>Gets the number of long jobs that continue, although their lease was lost.</summary>
+    /// <summary>Gets the number of long-running jobs that have outlived their lease.</summary>
     public int Kept => _kept.Count;
 
-    /// <summary>Gets the time for <see cref="EndKept"/>. Null if no job waits for it.</summary>
+    /// <summary>Gets when to call <see cref="EndKept"/>, or null if no job has outlived its lease.</summary>
     public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
 
     /// <summary>Gets whether no run needs a timer. Started keys, leader-only work and held locks need none.</summary>
@@ -62,24 +63,24 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         && _stopping.Count == 0
         && !_executing.Any(static run => run.Work.Rules.IsJob || (run.Work.Rules.HasManyKeys && run.Stage == RunStage.Starting));
 
-    /// <summary>Gets the log index of the last stream message. 0 until the first one of a lease.</summary>
+    /// <summary>Gets the log index of the last stream message, or 0 if none has arrived under the current lease.</summary>
     public ulong Index => _index;
 
     /// <summary>Gets whether a stopping host can still wait for a leader to take its reports.</summary>
     public bool HasTimeToReport(DateTimeOffset now) =>
         now < _handoverAt + stopTimes.LeaveWork || (stopTimes.Timeout is null && now < _shutdownAt + WorkDeadlines.DefaultTimeout);
 
-    /// <summary>Gets whether the other services of a host that stops need not wait for its work any more.</summary>
+    /// <summary>Gets whether the host's other services can shut down without waiting any longer for work.</summary>
     public bool IsDrained(DateTimeOffset now) =>
         now >= _handoverAt + stopTimes.CancelLocks
         || _isOutOfTime
         || _executing.All(static run => run.IsOverdue || run.Work.Rules.IsHeldByCaller);
 
-    /// <summary>Gets whether jobs or keys still run, although the host has no more time for them.</summary>
+    /// <summary>Gets whether jobs or keys are still running past the shutdown deadline.</summary>
     public bool MustLeaveWork(DateTimeOffset now) =>
         now >= _handoverAt + stopTimes.LeaveWork && _executing.Any(static run => !run.Work.Rules.IsHeldByCaller);
 
-    /// <summary>Stops the long jobs for which no new lease has come in time.</summary>
+    /// <summary>Stops long-running jobs that were not picked up by a new lease in time.</summary>
     public void EndKept(DateTimeOffset now)
     {
         if (_kept.Count > 0)
@@ -88,7 +89,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
-    /// <summary>Starts the keys that have waited for their turn.</summary>
+    /// <summary>Starts keys that were delayed by throttling.</summary>
     public void StartDelayed(DateTimeOffset now)
     {
         if (_pace.NextTimer <= now)
@@ -109,8 +110,8 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
     }
 
-    /// <summary>Processes a message of the stream. The lease must be valid.</summary>
-    /// <returns>False if the message is from a former leader. It could contain claims that this host has already released.</returns>
+    /// <summary>Applies a stream message. The lease must be valid.</summary>
+    /// <returns>False if the message came from a former leader and may contain claims that this host has already released.</returns>
     public bool TryApply(ClaimChanges changes, DateTimeOffset now)
     {
         if (changes.Index < _index)
@@ -138,8 +139,8 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         return true;
     }
 
-    /// <summary>Stops all work, except for long jobs.</summary>
-    /// <param name="longEnd">The time until which the long claims of this lease last.</param>
+    /// <summary>Stops all work except long-running jobs.</summary>
+    /// <param name="longEnd">When the lease's long-running claims expire.</param>
     public void OnLeaseLost(DateTimeOffset now, DateTimeOffset longEnd)
     {
         foreach (ClaimRun run in _assigned.Values.ToList())
@@ -160,11 +161,11 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
         _pace.Restart();
 
-        // The next lease can belong to a new cluster.
+        // The next lease may come from a new cluster.
         _index = 0;
     }
 
-    /// <summary>Begins to stop all work. Locks stay, because the requests of the web server can still need them.</summary>
+    /// <summary>Begins stopping all work except locks, which web requests may still need.</summary>
     public void OnHandover(DateTimeOffset now)
     {
         if (_handoverAt is not null)
@@ -178,14 +179,14 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         OnTimer(now);
     }
 
-    /// <summary>Begins to stop all work and all locks.</summary>
+    /// <summary>Begins stopping all work, including locks.</summary>
     public void OnShutdown(DateTimeOffset now)
     {
         _shutdownAt ??= now;
         OnHandover(now);
     }
 
-    /// <summary>Ends all grace periods, because the host gives up.</summary>
+    /// <summary>Cuts all grace periods short when the shutdown timeout expires.</summary>
     public void OnOutOfTime(DateTimeOffset now)
     {
         _isOutOfTime = true;
@@ -193,10 +194,12 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         OnTimer(now);
     }
 
-    /// <summary>Takes all claims from their runs.</summary>
+    /// <summary>Revokes the claims of all runs.</summary>
     public void RemoveAll(DateTimeOffset now) => _assigned.Keys.ToList().ForEach(id => Remove(id, now));
 
-    /// <summary>Checks the grace periods. It reads all runs that stop, so call it a few times in each second, and not after each input.</summary>
+    /// <summary>
+    /// Enforces grace periods. This scans all stopping runs, so call it a few times per second rather than after every input.
+    /// </summary>
     public void OnTimer(DateTimeOffset now)
     {
         if (_handoverAt is not null)
@@ -267,7 +270,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
         else if (run.Stage == RunStage.Ended || run.Work.Rules.ReportsReturn)
         {
-            // The leader need not know that a key has returned, because such keys must still spread.
+            // Keys that have returned aren't reported, because the leader must still rebalance them.
             Outputs.Enqueue(new RunOutput.Report(run, report));
         }
     }
@@ -324,7 +327,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             ? now >= _shutdownAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelLocks
             : now >= _handoverAt + work.ShutdownGrace || now >= _handoverAt + stopTimes.CancelWork;
 
-    // If all keys stopped at once, the last one would have no owner until all others have moved.
+    // Hand keys over in batches. If all stopped together, the last would have no owner until the rest had moved.
     private void HandOverKeys(DateTimeOffset now)
     {
         while (_inHandover.Count < MaxKeysInHandover && _keysToHandOver.TryDequeue(out ClaimRun? run))
@@ -350,7 +353,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             Remove(id, now);
             if (claim.IsLong)
             {
-                // This host has stopped the job during an outage, and reports its end.
+                // This host stopped the job during an outage and will report the outcome.
                 return;
             }
             run = new ClaimRun(id, claim, queue.Work) { AssignedAt = now };
@@ -376,7 +379,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     private void StartNext(StartQueue queue, DateTimeOffset now)
     {
-        // A job that ends during the stop of the host can still need a lock.
+        // Keep granting locks, because a job that is finishing during shutdown may need one.
         bool isClosed = _handoverAt is not null && !queue.Work.Rules.IsHeldByCaller;
         while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryPeek(out ClaimRun? run))
         {
@@ -435,18 +438,18 @@ internal abstract record RunOutput(ClaimRun Run)
     /// <summary>Start the work.</summary>
     internal sealed record Start(ClaimRun Run) : RunOutput(Run);
 
-    /// <summary>Cancel the token of the work.</summary>
+    /// <summary>Cancel the work's token.</summary>
     internal sealed record Cancel(ClaimRun Run) : RunOutput(Run);
 
-    /// <summary>Send a report to the leader, until it has responded.</summary>
+    /// <summary>Send a report to the leader, retrying until it responds.</summary>
     internal sealed record Report(ClaimRun Run, ClaimCommand Command) : RunOutput(Run);
 
-    /// <summary>Ask the leader to make the claim long.</summary>
+    /// <summary>Ask the leader to mark the claim as long-running.</summary>
     internal sealed record Extend(ClaimRun Run) : RunOutput(Run);
 
-    /// <summary>From now on, the run relies on the long deadline of the current lease.</summary>
+    /// <summary>Switch the run to the current lease's deadline for long-running jobs.</summary>
     internal sealed record Extended(ClaimRun Run) : RunOutput(Run);
 
-    /// <summary>Log that the work ignores its stop request.</summary>
+    /// <summary>Log that the work has not stopped in time.</summary>
     internal sealed record Overdue(ClaimRun Run) : RunOutput(Run);
 }

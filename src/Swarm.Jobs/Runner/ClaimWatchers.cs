@@ -3,10 +3,10 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>The callers of this host that wait for the end of a claim. Thread-safe.</summary>
+/// <summary>Tracks local callers that are waiting for a claim to finish. Thread-safe.</summary>
 /// <remarks>
-/// A watcher is added before its command WATCH, so it misses no notice. The leader forgets the watches of a stream that ends. So each new stream
-/// and the loss of the lease wake all watchers, and their callers send the command again.
+/// A watcher is added before its Watch command is sent, so it can't miss a notification. The leader drops watches when their stream closes,
+/// so a new stream or a lost lease wakes all watchers to resend the command.
 /// </remarks>
 internal sealed class ClaimWatchers
 {
@@ -67,7 +67,7 @@ internal sealed class ClaimWatchers
         }
     }
 
-    /// <summary>One wait of one caller. The caller never continues on the thread that wakes it.</summary>
+    /// <summary>A single wait by one caller. Continuations always run asynchronously.</summary>
     internal sealed class Watcher(ClaimWatchers all, string claimId) : IDisposable
     {
         private readonly TaskCompletionSource _woken = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -3,7 +3,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>The code that runs the claims of one work on this host.</summary>
+/// <summary>Runs the claims for one piece of registered work on this host.</summary>
 internal abstract class ClaimWork(WorkOffer offer)
 {
     public static readonly TimeSpan DefaultShutdownGrace = TimeSpan.FromSeconds(5);
@@ -15,19 +15,21 @@ internal abstract class ClaimWork(WorkOffer offer)
     /// <summary>Gets or sets the same code under its former names. Set once, during registration.</summary>
     public IReadOnlyList<ClaimWork> Aliases { get; set; } = [];
 
-    /// <summary>Gets whether this host runs the work. Otherwise it only calls it.</summary>
+    /// <summary>Gets whether this host runs the work, rather than only acting as its client.</summary>
     public virtual bool IsOffered => true;
 
-    /// <summary>Gets the number of runs that can be starting. A run is starting until it calls <see cref="ClaimRunner.OnStarted"/>.</summary>
+    /// <summary>
+    /// Gets the maximum number of concurrently starting runs. A run is starting until it calls <see cref="ClaimRunner.OnStarted"/>.
+    /// </summary>
     public virtual int MaxStarting => Rules.IsJob ? (int)Offer.Concurrency : int.MaxValue;
 
-    /// <summary>Gets the longest time for which a run continues after the host has begun to stop.</summary>
+    /// <summary>Gets how long a run may continue after the host begins shutting down.</summary>
     public virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
 
-    /// <summary>Gets what the health check must say. Called in the mailbox of the runner.</summary>
+    /// <summary>Gets the problems to report in the health check. Called on the runner's mailbox.</summary>
     public virtual IEnumerable<string> Problems => [];
 
-    /// <summary>Runs a claim. Called in the mailbox of the runner, so it must not block. It handles the exceptions of the application.</summary>
+    /// <summary>Runs a claim and handles any application exceptions. Called on the runner's mailbox, so it must not block.</summary>
     /// <returns>The report for the leader.</returns>
     public abstract Task<ClaimCommand> RunAsync(ClaimRun run, ClaimRunner runner);
 }

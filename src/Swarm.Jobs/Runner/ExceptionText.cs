@@ -3,7 +3,9 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>Describes an exception with its inner ones, within the limits of the cluster. It runs code of the application. Thread-safe.</summary>
+/// <summary>
+/// Formats an exception and its inner exceptions within the cluster's size limits. May run application code. Thread-safe.
+/// </summary>
 internal class ExceptionText
 {
     private const int MaxExceptions = 10;
@@ -14,12 +16,12 @@ internal class ExceptionText
 
     public static ExceptionText Default { get; } = new();
 
-    /// <summary>Gets one line with the types and the messages. It ends with the cause, which is usually the innermost exception.</summary>
+    /// <summary>Gets a one-line summary of the types and messages, ending with the root cause (usually the innermost exception).</summary>
     public static string Summarize(Exception error)
     {
         List<Exception> all = Flatten(error);
 
-        // What a timeout has interrupted is not its cause.
+        // Stop at a timeout. Its inner exceptions show what was interrupted, not the cause.
         int timeout = all.FindIndex(static e => e is TimeoutException or OperationCanceledException);
         all = timeout < 0 || error is AggregateException ? all : all[..(timeout + 1)];
         all = error is AggregateException { InnerExceptions.Count: > 1 } ? [.. all.Take(MaxInSummary)] : all;
@@ -28,18 +30,20 @@ internal class ExceptionText
         );
     }
 
-    /// <summary>Gets the types and the messages, a line for each.</summary>
+    /// <summary>Gets the type and message of each exception, one per line.</summary>
     public static string GetMessages(Exception error) =>
         Join('\n' + Arrow, Flatten(error), ClaimLimits.MaxMessagesLength, static e => $"{e.GetType()}: {GetMessage(e)}");
 
-    /// <summary>Gets the types and the frames. Without the messages, all failures at one place have the same text.</summary>
+    /// <summary>
+    /// Gets the types and stack traces. Messages are omitted so that failures at the same location produce the same string.
+    /// </summary>
     public string GetStackTraces(Exception error) =>
         Join('\n' + Arrow, Flatten(error), ClaimLimits.MaxStackTraceLength, e => $"{e.GetType()}\n{GetFrames(e)}".TrimEnd());
 
-    /// <summary>Gets the frames. They depend on the JIT compiler, so a simulation replaces them.</summary>
+    /// <summary>Gets the stack frames. Simulations override this because the frames depend on the JIT compiler.</summary>
     protected virtual string? GetFrames(Exception error)
     {
-        // The frames that have called the handler are always the same, and would hide the inner exceptions.
+        // Trim our frames below the handler. They never vary and would crowd out the inner exceptions.
         string[] lines = (error.StackTrace ?? "").Split('\n');
         int last = Array.FindLastIndex(lines, static line =>
             !Array.Exists(OwnFrames, own => line.StartsWith(own, StringComparison.Ordinal))
@@ -47,13 +51,13 @@ internal class ExceptionText
         return string.Join('\n', last < 0 ? lines : lines[..(last + 1)]);
     }
 
-    // The message of an aggregate repeats those of its inner exceptions.
+    // AggregateException.Message repeats the inner exceptions' messages.
     private static string GetMessage(Exception error) =>
         error is AggregateException { InnerExceptions.Count: > 0 and var count }
             ? $"{count} inner {(count == 1 ? "exception" : "exceptions")}"
             : error.Message;
 
-    // Depth first. Of a longer chain, the first ones and the last one stay.
+    // Depth-first. A chain that is too long is cut down to its first exceptions and the innermost one.
     private static List<Exception> Flatten(Exception error)
     {
         var all = new List<Exception>();
@@ -74,7 +78,7 @@ internal class ExceptionText
         return all;
     }
 
-    // Short texts leave their share to the long ones.
+    // Splits the length budget evenly, giving what short strings don't use to the longer ones.
     private static string Join(string separator, List<Exception> errors, int maxLength, Func<Exception, string> describe)
     {
         string[] texts = [.. errors.Select(describe)];

@@ -5,7 +5,9 @@ using OwnerNode = Swarm.Api.Ext.ClaimChanges.Types.OwnerNode;
 
 namespace Swarm.Jobs;
 
-/// <summary>The local copy of the owners of all keys. One mailbox writes it, and any thread can call <see cref="Find"/>.</summary>
+/// <summary>
+/// A local cache of which node owns each key. Written by a single mailbox; <see cref="Find"/> can be called from any thread.
+/// </summary>
 internal sealed class KeyOwners
 {
     private readonly Dictionary<string, OwnerNode> _nodes = new(StringComparer.Ordinal);
@@ -14,7 +16,7 @@ internal sealed class KeyOwners
 
     public OwnerNode? Find(string claimId) => _owners.GetValueOrDefault(claimId).Node;
 
-    // The old owners stay until the new stream is complete.
+    // Keep the old owners until the new stream has delivered a full snapshot.
     public void OnStreamOpened()
     {
         _stream++;
@@ -27,7 +29,7 @@ internal sealed class KeyOwners
     {
         foreach (OwnerNode node in changes.Nodes)
         {
-            // All keys of a node share one object.
+            // Update in place, because all of a node's keys share this object.
             if (!_nodes.TryAdd(node.NodeId, node))
             {
                 OwnerNode known = _nodes[node.NodeId];

@@ -3,8 +3,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>The objects that run the keys of this host. Thread-safe.</summary>
-/// <remarks>A key that ignores its stop request can return to the same host. So an old run must not replace or remove a new one.</remarks>
+/// <summary>Tracks the services running this host's keys. Thread-safe.</summary>
+/// <remarks>
+/// A key can be reassigned to a host where its old run has failed to stop. The old run must not replace or remove the new one.
+/// </remarks>
 internal sealed class LocalKeys
 {
     private readonly Dictionary<string, (ClaimRun Run, IHostedService Service)> _running = new(StringComparer.Ordinal);

@@ -4,24 +4,24 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>The calls of this host that have waited for a job or a lock for a long time. Finds those that wait for themselves.</summary>
+/// <summary>Tracks local calls that have been waiting a long time for a job or lock, and detects deadlocks among them.</summary>
 internal sealed class LongWaits
 {
-    /// <summary>Shorter waits are usual, and are not noted.</summary>
+    /// <summary>The threshold for tracking a wait. Shorter waits are normal.</summary>
     public static readonly TimeSpan MinTime = TimeSpan.FromSeconds(10);
 
     private readonly ConcurrentDictionary<object, (ClaimRun? Caller, Claim Wanted)> _waits = new();
 
-    /// <summary>Notes the last state of a wait. Thread-safe.</summary>
+    /// <summary>Records the latest state of a wait. Thread-safe.</summary>
     /// <param name="call">Identifies the call.</param>
-    /// <param name="caller">The job whose handler waits. Null for other code.</param>
-    /// <param name="wanted">The claim for which it waits.</param>
+    /// <param name="caller">The job whose handler is waiting, or null outside a job handler.</param>
+    /// <param name="wanted">The claim being awaited.</param>
     public void Set(object call, ClaimRun? caller, Claim wanted) => _waits[call] = (caller, wanted);
 
-    /// <summary>Notes the end of a wait. Thread-safe.</summary>
+    /// <summary>Stops tracking a wait. Thread-safe.</summary>
     public void Remove(object call) => _waits.TryRemove(call, out _);
 
-    /// <summary>Describes the waits that cannot end on this host. Call it in the mailbox of the runs.</summary>
+    /// <summary>Describes the waits that are deadlocked on this host. Must be called on the runner's mailbox.</summary>
     public IEnumerable<(string Key, string Text)> FindEndless(
         IEnumerable<ClaimWork> work,
         IReadOnlyCollection<ClaimRun> executing,
@@ -121,7 +121,8 @@ internal sealed class LongWaits
             executing.FirstOrDefault(run => run.Work.Rules.IsHeldByCaller && run.Claim.Lock.Name == waiter.Lock.Name)?.Caller;
     }
 
-    // All places of such a queue wait, and its handlers wait for a free place of it, perhaps through the handlers of other queues.
+    // Finds queues in which every handler is waiting, and the awaited jobs need a slot in that same queue, directly or through other
+    // queues.
     private static IEnumerable<WorkOffer> FindBlockedQueues(List<(ClaimRun Caller, Claim Wanted)> waits, Dictionary<string, string> queues)
     {
         ILookup<string, Claim> wantedBy = waits.ToLookup(wait => GetQueue(wait.Caller.Claim), static wait => wait.Wanted);

@@ -9,12 +9,12 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>Finds the port of the web server of the application, when it has started. Thread-safe.</summary>
+/// <summary>Discovers the port of the application's web server once it has started. Thread-safe.</summary>
 internal sealed class OwnWebServer
 {
     private volatile WebEndpoint? _endpoint;
 
-    /// <param name="services">The services of the application.</param>
+    /// <param name="services">The application's services.</param>
     /// <param name="port">The value of <see cref="NodeAddressOptions.HttpPort"/>.</param>
     public OwnWebServer(IServiceProvider services, int port) =>
         services
@@ -23,7 +23,7 @@ internal sealed class OwnWebServer
                 _endpoint = Select(services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [], port)
             );
 
-    // HTTP comes first, because few certificates contain the address of a node.
+    // Prefer HTTP, because certificates rarely include the node's address.
     public static WebEndpoint? Select(IEnumerable<string> addresses, int port)
     {
         WebEndpoint? found = addresses

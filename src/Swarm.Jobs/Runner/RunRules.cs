@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>Everything in which the kinds of work differ on a host. <c>ClaimRules</c> of the manager has the other side. Immutable.</summary>
+/// <summary>Defines how each kind of work behaves on a host. <c>ClaimRules</c> is the manager-side counterpart. Immutable.</summary>
 internal sealed class RunRules
 {
     private static readonly RunRules Queue = new() { IsJob = true };
@@ -10,23 +10,25 @@ internal sealed class RunRules
     private static readonly RunRules Lock = new() { IsHeldByCaller = true };
 
     /// <summary>
-    /// Gets whether a run ends by itself, and is lost if it is interrupted. So it gets a grace period at a stop, and the long lease after a
-    /// while. The leader must know whether its process has died or stopped.
+    /// Gets whether the work runs to completion and loses its progress if interrupted. Such work gets a shutdown grace period and, after a
+    /// while, the long lease. The leader needs to know whether its process crashed or shut down.
     /// </summary>
     public bool IsJob { get; private init; }
 
-    /// <summary>Gets whether a host can have thousands of lasting runs. So they start at a pace, and move in portions.</summary>
+    /// <summary>
+    /// Gets whether a host can have thousands of long-lived runs, which are started at a limited rate and moved in batches.
+    /// </summary>
     public bool HasManyKeys { get; private init; }
 
-    /// <summary>Gets whether the leader learns that the code has returned. It then does not move the claim, which would run it again.</summary>
+    /// <summary>Gets whether the leader is told when the code returns, so that it doesn't rerun the work by moving the claim.</summary>
     public bool ReportsReturn { get; private init; }
 
-    /// <summary>Gets whether runs are so few that the log has each start and stop.</summary>
+    /// <summary>Gets whether there are few enough runs to log every start and stop.</summary>
     public bool IsLogged { get; private init; }
 
     /// <summary>
-    /// Gets whether the application asks for the claim and ends it, instead of giving us code to run. Such claims work during the start and
-    /// the stop of the host, and nothing waits for their end.
+    /// Gets whether the application acquires and releases the claim itself instead of supplying code to run. Such claims are available
+    /// during host startup and shutdown, and draining doesn't wait for them.
     /// </summary>
     public bool IsHeldByCaller { get; private init; }
 

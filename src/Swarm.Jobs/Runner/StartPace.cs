@@ -2,18 +2,18 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Limits the rate at which the keys of a host start, as TCP's slow start and congestion control do (RFC 5681). The signals are the time for which
-/// a start waits for a thread, and the lateness of the timer. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Throttles key startup on a host, modeled on TCP slow start and congestion control (RFC 5681). The congestion signals are how long a
+/// start waits for a thread and how late the timer fires. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
 internal sealed class StartPace
 {
     private const double MaxPerInterval = 1_000;
 
-    // The first decrease starts from here, because the maximum says nothing about the host.
+    // Caps the rate after a decrease, because the initial maximum doesn't reflect the host's capacity.
     private const double MaxAfterDelay = 32;
     private const double Growth = 1.25;
 
-    // An application whose pool is always slow must still get its keys.
+    // Keys must still start when the thread pool is permanently slow.
     private const int MinWaiting = 8;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
@@ -26,10 +26,10 @@ internal sealed class StartPace
     private DateTimeOffset? _intervalEnd;
     private DateTimeOffset _decreased;
 
-    /// <summary>Gets the time at which further keys can start. Null if the last key was not delayed.</summary>
+    /// <summary>Gets when more keys can start, or null if the last key was not delayed.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
-    /// <summary>Starts again with the lowest rate, because the starts can have caused the loss of the lease.</summary>
+    /// <summary>Resets to the lowest rate, because starting keys may have caused the lease loss.</summary>
     public void Restart()
     {
         _perInterval = 1;
@@ -72,13 +72,13 @@ internal sealed class StartPace
             _waiting.Dequeue();
         }
 
-        // If the CPU is scarce, this timer is late, and so is each step of a renewal. The starts can have begun meanwhile.
+        // CPU starvation delays this timer just as it delays renewals, even if the pending starts have since been given threads.
         TimeSpan lateness = NextTimer is { } due && due == _intervalEnd ? now - due : TimeSpan.Zero;
         TimeSpan wait = _waiting.TryPeek(out var oldest) ? now - oldest.Time : TimeSpan.Zero;
         bool isDelayed = wait > MaxWait || lateness >= Interval;
         if (lateness >= Interval || (isDelayed && oldest.Time >= _decreased))
         {
-            // Earlier starts say nothing about the new rate.
+            // Remember when we slowed down, so that earlier starts don't count against the new rate.
             _perInterval = Math.Clamp(_perInterval / 2, 1, MaxAfterDelay);
             _decreased = now;
         }

@@ -4,15 +4,17 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.Jobs;
 
-/// <summary>Creates the named options of work. Names of work ignore case, but those of .NET's options do not, and a wrong one is no error there.</summary>
+/// <summary>
+/// Creates named options for work. Unlike .NET's named options, names are case-insensitive and unknown names are rejected.
+/// </summary>
 internal static class WorkOptions
 {
-    /// <summary>Adds the options of one work.</summary>
+    /// <summary>Registers the options for a work name.</summary>
     public static void Add<T>(IServiceCollection services, string name, Action<T>? configure)
         where T : class => services.AddSingleton(new Name<T>(name)).Configure<T>(name, options => configure?.Invoke(options));
 
-    /// <summary>Applies the settings without a name, which are for all work of this kind, and then those with this name.</summary>
-    /// <exception cref="OptionsValidationException">The application has settings for a name that no work has.</exception>
+    /// <summary>Applies the unnamed settings, which are defaults for all work of this kind, followed by the named settings.</summary>
+    /// <exception cref="OptionsValidationException">The application configures a name that matches no registered work.</exception>
     public static T Create<T>(IServiceProvider services, string name)
         where T : class, new()
     {

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Jobs;
 
-/// <summary>Logs each problem once, although its text changes or it comes and goes. Not thread-safe.</summary>
+/// <summary>Logs each problem once, even if it flaps or its message changes. Not thread-safe.</summary>
 internal sealed class WorkProblemLog(ILogger logger)
 {
     private static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);

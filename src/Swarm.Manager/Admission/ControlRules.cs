@@ -6,8 +6,8 @@ using static Swarm.Core.SwarmErrorCode;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The rules for requests that need the store. A feature has its own rules, and <see cref="SpecRules"/> contains the rules for specs. If
-/// SwarmKit has the same rule, the message is the same.
+/// Request validation rules that depend on the store. Spec rules are in <see cref="SpecRules"/>, and features define their own. Rules that
+/// also exist in SwarmKit use the same message.
 /// </summary>
 internal static class ControlRules
 {
@@ -56,7 +56,7 @@ internal static class ControlRules
         "{0} '{1}' was written back with its stored spec: never modify stored objects; change Spec.Clone() and pass it to WithSpec"
     );
 
-    // Rules of the cluster object.
+    // Cluster rules.
     public static readonly SpecRule ClusterRename = new("cluster-rename", InvalidArgument, "the name of a cluster cannot be changed");
 
     public static readonly SpecRule ClusterSigningKey = new(
@@ -83,7 +83,7 @@ internal static class ControlRules
         "a cluster cannot change from one external certificate authority to another: first change to a root certificate with a key"
     );
 
-    // Rules of nodes.
+    // Node rules.
     public static readonly SpecRule NodeLastManager = new(
         "node-last-manager",
         FailedPrecondition,
@@ -109,7 +109,7 @@ internal static class ControlRules
         "node {0} is not down and can't be removed"
     );
 
-    // Rules of services.
+    // Service rules.
     public static readonly SpecRule ServiceRename = new("service-rename", Unimplemented, "renaming services is not supported");
 
     public static readonly SpecRule ServiceModeFixed = new("service-mode-fixed", Unimplemented, "service mode change is not allowed");
@@ -150,7 +150,7 @@ internal static class ControlRules
         "port '{0}' is already in use by service '{1}' ({2}) as {3} port"
     );
 
-    // A node can use the port either for its tunnels or for the service.
+    // A node can't use the same port for both its overlay tunnels and a service.
     public static readonly SpecRule PortDataPath = new(
         "port-data-path",
         InvalidArgument,
@@ -212,7 +212,7 @@ internal static class ControlRules
 
     public static readonly SpecRule ConfigFound = new("config-found", InvalidArgument, "config not found: {0}");
 
-    // Rules of networks.
+    // Network rules.
     public static readonly SpecRule NetworkIngressPresent = new(
         "network-ingress-present",
         AlreadyExists,
@@ -249,7 +249,7 @@ internal static class ControlRules
         "network {0} ({1}) is a swarm predefined network and cannot be removed"
     );
 
-    // The last argument is the id of the network, for clients that show it instead of the name.
+    // The last argument is the network ID, for clients that show it instead of the name.
     public static readonly SpecRule NetworkInUse = new("network-in-use", FailedPrecondition, "network {0} is in use by {1} {2} ({3})");
 
     public static readonly SpecRule NetworkIngressInUse = new(
@@ -258,7 +258,7 @@ internal static class ControlRules
         "ingress network cannot be removed because service {0} depends on it ({1})"
     );
 
-    // Rules of secrets, configs, extensions and resources.
+    // Secret, config, extension and resource rules.
     public static readonly SpecRule DataFixed = new("data-fixed", InvalidArgument, SwarmKitTexts.DataFixed);
 
     public static readonly SpecRule DataVersionFixed = new(
@@ -289,7 +289,7 @@ internal static class ControlRules
 
     public static readonly SpecRule ResourceRename = new("resource-rename", InvalidArgument, "the name of a resource cannot be changed");
 
-    // Rules of cluster volumes.
+    // Cluster volume rules.
     public static readonly SpecRule VolumeFixed = new("volume-fixed", InvalidArgument, "{0} cannot be updated");
 
     public static readonly SpecRule VolumeSecretDriver = new(

@@ -10,7 +10,9 @@ namespace Swarm.Manager;
 /// <summary>Checks that a service can publish its ports.</summary>
 internal static class PortChecks
 {
-    /// <summary>Rejects a port that another service or the tunnels use, or that needs a missing ingress network.</summary>
+    /// <summary>
+    /// Rejects ports that are used by another service or the overlay tunnels, or that need an ingress network when there is none.
+    /// </summary>
     public static void CheckAvailable(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec spec = change.Spec;
@@ -39,14 +41,16 @@ internal static class PortChecks
         }
     }
 
-    /// <summary>Rejects a port on all nodes that the managers or the Docker Engines use there.</summary>
-    /// <remarks>A service can keep its ports. Otherwise a new manager or Docker Engine would prevent all changes of this service.</remarks>
+    /// <summary>Rejects ingress ports that are reserved by the managers or Docker Engines.</summary>
+    /// <remarks>
+    /// A service's existing ports are exempt. Otherwise, adding a manager or Docker Engine could block all updates to the service.
+    /// </remarks>
     public static void CheckUnreserved(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec spec = change.Spec;
         ServiceSpec? stored = change.StoredSpec;
 
-        // A label contains the address. So a port can be equal to a stored port, but have another address.
+        // The bind address is stored in a label, so a port can equal a stored port yet have a different address.
         IEnumerable<PortConfig> existing = stored?.Endpoint?.Ports.Where(p => IsOnAllAddresses(stored, p)) ?? [];
         foreach (PortConfig port in (spec.Endpoint?.Ports ?? []).Except(existing))
         {
@@ -71,15 +75,15 @@ internal static class PortChecks
         }
     }
 
-    /// <summary>Finds a service that prevents another service from publishing a port.</summary>
+    /// <summary>Finds another service that publishes a conflicting port.</summary>
     /// <remarks>
-    /// Only one service can publish a port on all nodes. Several services can publish the same port in host mode, because the scheduler
-    /// places their tasks on different nodes. TCP, UDP and SCTP have separate ports.
+    /// Only one service can publish a given ingress port. Services can share a port in host mode, because the scheduler places their tasks
+    /// on different nodes. TCP, UDP and SCTP ports are independent.
     /// </remarks>
-    /// <param name="state">The state of the cluster.</param>
+    /// <param name="state">The cluster state.</param>
     /// <param name="port">The port to publish. A published port of 0 has no conflicts.</param>
-    /// <param name="serviceId">The id of the service that publishes the port. Empty for a new service.</param>
-    /// <returns>The other service. Null if the port is free.</returns>
+    /// <param name="serviceId">The ID of the service publishing the port, or an empty string for a new service.</param>
+    /// <returns>The conflicting service, or null if the port is free.</returns>
     public static Service? FindUser(IStoreReader state, PortConfig port, string serviceId) =>
         port.PublishedPort == 0
             ? null

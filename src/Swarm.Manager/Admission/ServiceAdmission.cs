@@ -9,12 +9,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The only code that changes the spec of a service. It first runs all rules that change the spec, and then all rules that reject it. The
-/// model is the admission control of Kubernetes. Thread-safe.
+/// The single entry point for changing a service's spec. Like Kubernetes admission control, it runs all mutating rules and then all
+/// validating rules. Thread-safe.
 /// </summary>
-/// <remarks>The rules that need no other objects are in <c>SpecValidator</c>. A spec has passed them when a user sent it.</remarks>
-/// <param name="features">The features of the manager. Their rules run after the rules of this class.</param>
-/// <param name="managers">The managers of the cluster. A service cannot publish their ports.</param>
+/// <remarks>Rules that don't depend on other objects are in <c>SpecValidator</c>, which runs when a user submits the spec.</remarks>
+/// <param name="features">The manager's features, whose rules run after the ones in this class.</param>
+/// <param name="managers">The cluster's managers, whose ports services cannot publish.</param>
 internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, ManagerStatusList managers)
 {
     public IReadOnlyList<BuiltInFeature> Features { get; } = [.. features.OfType<BuiltInFeature>()];
@@ -23,13 +23,13 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
 
     public ManagerStatusList Managers => managers;
 
-    /// <summary>Runs the rules, and writes the service.</summary>
+    /// <summary>Runs the admission rules and writes the service.</summary>
     /// <returns>The written service.</returns>
-    /// <exception cref="SwarmException">A rule rejects the spec.</exception>
+    /// <exception cref="SwarmException">A rule rejected the spec.</exception>
     public Service Write(IStoreTransaction tx, SpecRequest change) => Store(tx, Admit(tx, change));
 
-    /// <summary>Runs the rules, and writes the service if they accept the spec. For changes whose error no caller would receive.</summary>
-    /// <returns>False if a rule rejects the spec. Nothing was written then.</returns>
+    /// <summary>Writes the service if the admission rules accept the spec. Use this when there is no caller to receive an error.</summary>
+    /// <returns>False if a rule rejected the spec, in which case nothing was written.</returns>
     public bool TryWrite(IStoreTransaction tx, SpecRequest change, [NotNullWhen(false)] out string? reason)
     {
         reason = null;
@@ -47,14 +47,14 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         return true;
     }
 
-    /// <summary>Runs the rules, and writes nothing.</summary>
+    /// <summary>Runs the admission rules without writing anything.</summary>
     /// <returns>The change with the spec to store.</returns>
-    /// <exception cref="SwarmException">A rule rejects the spec.</exception>
+    /// <exception cref="SwarmException">A rule rejected the spec.</exception>
     public SpecRequest Admit(IStoreReader state, SpecRequest change)
     {
         change = change with { Managers = managers.Members };
 
-        // An interrupted restore continues only if the stored services are equal to those in the backup.
+        // Leave restored specs unchanged. An interrupted restore can resume only if the stored services match the backup.
         if (change.Cause != SpecCause.Restore)
         {
             change = Adjust(state, change);
@@ -109,8 +109,8 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         return violations;
     }
 
-    // A service can violate a rule without a change of its spec, or come from SwarmKit, which has fewer rules. It must still scale, and its
-    // backup must still be usable. Kubernetes calls this validation ratcheting.
+    // A service can become invalid without a spec change, or come from SwarmKit, which has fewer rules. Existing violations must not
+    // prevent scaling or restoring it. Kubernetes calls this validation ratcheting.
     private SpecViolations FindOldViolations(IStoreReader state, SpecRequest change) =>
         change.Backup is { } backup
             ? FindViolations(backup, change with { Managers = [] })

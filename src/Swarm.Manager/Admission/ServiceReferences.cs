@@ -9,10 +9,10 @@ using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks the references of a service to other objects: networks, secrets, configs and other services.</summary>
+/// <summary>Validates a service's references to networks, secrets, configs and other services.</summary>
 internal static class ServiceReferences
 {
-    /// <summary>Replaces the names of networks by their ids.</summary>
+    /// <summary>Resolves network names to IDs.</summary>
     public static SpecRequest ResolveNetworks(IStoreReader state, SpecRequest change)
     {
         ServiceSpec spec = change.Spec;
@@ -46,12 +46,12 @@ internal static class ServiceReferences
         Network? twice = Array.Find(networks, n => !known.Add(n.Id));
         violations.Require(ControlRules.NetworkTwice, twice is null, twice?.Spec?.Annotations?.Name);
 
-        // Tasks in the network of their node have no address in other networks.
+        // Tasks that use host networking have no address on other networks.
         Network? host = Array.Find(networks, static n => n.GetDriver() == NetworkObjects.Host);
         bool usesOthers = networks.Length > 1 || NetworkUsers.NeedsIngress(change.Spec.Endpoint);
         violations.Require(ControlRules.NetworkHost, host is null || !usesOthers, host?.Spec?.Annotations?.Name);
 
-        // An engine either ignores such a port, or connects the container to the outside in order to publish it.
+        // The engine would either ignore the port or give the container external connectivity in order to publish it.
         bool isInternal =
             change.Spec.Task?.Container is not null && networks.Length > 0 && networks.All(static n => n.Spec?.Internal == true);
         bool hasHostPort = change.Spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) == true;
@@ -65,21 +65,21 @@ internal static class ServiceReferences
         }
     }
 
-    /// <summary>Rejects the removal of a secret or config that services use.</summary>
+    /// <summary>Rejects removing a secret or config that is in use by a service.</summary>
     public static void RequireUnused(IEnumerable<Service> users, string kind, string name)
     {
         string[] names = [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id).Distinct().Order(StringComparer.Ordinal)];
         ControlRules.DataInUse.Require(names.Length == 0, kind, name, names.Length == 1 ? "service" : "services", string.Join(", ", names));
     }
 
-    /// <summary>Rejects the secrets of the managers. A task or a storage plugin must not receive them.</summary>
+    /// <summary>Rejects the managers' internal secrets, which must never reach a task or storage plugin.</summary>
     public static void RequireNoKeys(IEnumerable<Secret> secrets)
     {
         Secret? found = secrets.FirstOrDefault(static s => s.Internal);
         ControlRules.SecretInternal.Require(found is null, found?.Spec?.Annotations?.Name);
     }
 
-    /// <summary>Rejects a service that would wait for a service that waits for it. The other services can be created later.</summary>
+    /// <summary>Rejects cycles in the start order. Dependencies don't have to exist yet.</summary>
     public static void CheckStartOrder(IStoreReader state, SpecRequest change, SpecViolations violations)
     {
         ServiceSpec spec = change.Spec;
@@ -146,7 +146,7 @@ internal static class ServiceReferences
         return network;
     }
 
-    // Otherwise a wrong name would have no effect, and the user would wait for updates.
+    // Without this check, a mistyped name would be silently ignored and the service would never get updates.
     private static void CheckFollowed(ServiceSpec service, ResourceType type, IEnumerable<Annotations?> used, SpecViolations violations)
     {
         IReadOnlyList<string> followed = DataVersion.GetFollowed(service.Annotations, type);

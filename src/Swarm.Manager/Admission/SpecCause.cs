@@ -1,29 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager;
 
-/// <summary>The reason why a service gets a spec.</summary>
+/// <summary>The reason for a change to a service's spec.</summary>
 internal enum SpecCause
 {
-    /// <summary>A user creates the service.</summary>
+    /// <summary>A user created the service.</summary>
     Create,
 
-    /// <summary>A user sends a new spec.</summary>
+    /// <summary>A user submitted a new spec.</summary>
     Update,
 
-    /// <summary>A user returns to the previous spec, or to a revision.</summary>
+    /// <summary>A user rolled back to the previous spec or to a specific revision.</summary>
     Rollback,
 
-    /// <summary>An update has failed, and the leader returns to the previous spec.</summary>
+    /// <summary>The leader rolled back to the previous spec after a failed update.</summary>
     AutomaticRollback,
 
     /// <summary>
-    /// The leader creates a new version of the spec, and the tasks are updated. For example, a secret that the service follows has a new version.
+    /// The leader created a new spec version, which updates the tasks. For example, a secret that the service follows has a new version.
     /// </summary>
     NewVersion,
 
-    /// <summary>The leader has chosen another number of replicas. The spec keeps its version, so no task is replaced.</summary>
+    /// <summary>The leader changed the replica count. The spec version is unchanged, so no tasks are replaced.</summary>
     Scaling,
 
-    /// <summary>The service comes from a backup.</summary>
+    /// <summary>The service was restored from a backup.</summary>
     Restore,
 }

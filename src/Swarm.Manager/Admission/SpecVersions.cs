@@ -7,10 +7,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Decides what changes together with the spec of a service: its version, its previous spec, its update and its run.</summary>
+/// <summary>Updates the service fields that change along with the spec: version, previous spec, update status and job status.</summary>
 internal static class SpecVersions
 {
-    /// <summary>Gets the service with an admitted spec. Only <see cref="ServiceAdmission"/> calls this method.</summary>
+    /// <summary>Returns the service with an admitted spec applied. Called only by <see cref="ServiceAdmission"/>.</summary>
     public static Service Advance(IStoreTransaction tx, SpecRequest change) =>
         change.Cause switch
         {
@@ -45,7 +45,7 @@ internal static class SpecVersions
             return service;
         }
 
-        // The first run of a batch job with a schedule starts at its first planned time.
+        // A scheduled batch job doesn't run until its first occurrence.
         service.JobStatus = BatchJobRuns.CreateWaiting(run: 0);
         if (!BatchJobSchedule.Has(spec))
         {
@@ -61,7 +61,7 @@ internal static class SpecVersions
         updated.UpdateStatus = null;
         RevisionHistory.Add(tx, stored, updated);
 
-        // A rollback must return to the spec of the other tasks, and not to that of the canaries.
+        // A rollback must restore the stable tasks' spec, not the canaries'.
         bool wasUnproven = Canaries.AreActiveOrFailed(stored) && stored.PreviousSpec is not null;
         if (wasUnproven)
         {
@@ -71,12 +71,12 @@ internal static class SpecVersions
 
         if (wasUnproven && spec.HasSameTasks(stored.PreviousSpec!))
         {
-            // Who deploys the earlier file again needs no canaries: most tasks already have this spec.
+            // Redeploying the previous spec needs no canaries, because most tasks already run it.
             updated.UpdateStatus = StartUpdate(tx, StatusReason.CanariesPromoted);
         }
         else if (LeavesZero(stored, spec))
         {
-            // No task is outdated, so the orchestrator would start no update, and notice no failure.
+            // With no outdated tasks, the orchestrator wouldn't start an update, so failures would go unnoticed.
             updated.UpdateStatus = StartUpdate(tx, Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStart : StatusReason.UpdateFromZero);
         }
         else if (spec.Global is not null && Canaries.GetCount(spec) > 0 && !spec.HasSameTasks(stored.Spec))
@@ -99,11 +99,11 @@ internal static class SpecVersions
     private static bool LeavesZero(Service stored, ServiceSpec spec) =>
         stored.Spec.Replicated?.Replicas == 0 && spec.Replicated.Replicas > 0 && !spec.HasSameTasks(stored.Spec);
 
-    // A change of the replicas or the labels must not lose what these updates have stored in their status.
+    // These updates keep state in their status, which must survive a change to the replica count or labels.
     private static bool ContinuesUpdate(SpecRequest change) =>
         (change.Service.TestsAllNewTasks() || Canaries.ArePromoted(change.Service)) && change.Spec.HasSameTasks(change.Service.Spec);
 
-    // Who scales a service during a canary needs this number of replicas also after a rollback.
+    // If a service is scaled during a canary deployment, the new replica count must survive a rollback.
     private static Service Continue(Service stored, ServiceSpec spec)
     {
         Service updated = stored.WithSpec(spec);
@@ -118,7 +118,7 @@ internal static class SpecVersions
 
     private static Service RollBack(IStoreTransaction tx, SpecRequest change)
     {
-        // With the version of the earlier spec, the tasks that still use this spec are up to date.
+        // Reuse the earlier spec's version, so that tasks still running it count as up to date.
         Service updated = Replace(change.Service, change.Spec, change.Version ?? new ObjectVersion { Index = tx.EntryIndex });
         if (Canaries.AreActiveOrFailed(change.Service))
         {
@@ -134,7 +134,7 @@ internal static class SpecVersions
             StartedAt = tx.Now,
         };
 
-        // The tasks of a batch job are not updated: the next run uses the new spec.
+        // Batch job tasks aren't updated. The new spec takes effect on the next run.
         updated.UpdateStatus = updated.IsBatchJob() ? null : status;
         return updated;
     }
@@ -148,8 +148,8 @@ internal static class SpecVersions
         return updated;
     }
 
-    // Versions are log indexes. An index of the old log could refer to a different version in the new log. A batch job must not do its work
-    // again only because it was restored. The number of its next run shows whether it was complete.
+    // Reassign versions, because they are log indexes and could mean something else in the new log. Restoring must not rerun a batch job;
+    // its next run number records whether it had completed.
     private static Service Restore(Service service, ulong index)
     {
         Service restored = service.WithSpecVersion(new ObjectVersion { Index = index });
@@ -168,8 +168,7 @@ internal static class SpecVersions
         return restored;
     }
 
-    // Each change of a batch job starts a run, as in SwarmKit. Other batch jobs wait for their schedule or a request, unless the user
-    // forces a run.
+    // By default, any change to a batch job starts a run, as in SwarmKit. Jobs that run on a schedule or on request start only if forced.
     private static JobStatus? GetJobStatus(IStoreTransaction tx, SpecRequest change)
     {
         Service stored = change.Service;
@@ -187,7 +186,7 @@ internal static class SpecVersions
 
         bool isForced = change.Spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
 
-        // A person who removes a schedule wants no more runs.
+        // Removing a schedule must not trigger a run.
         bool starts = !BatchJobSchedule.Has(change.Spec) && !BatchJobSchedule.Has(stored.Spec);
         return isForced || starts ? BatchJobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
     }

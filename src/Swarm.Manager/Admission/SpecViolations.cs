@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Collects all rules that a spec violates, so that a violation that is tolerated cannot hide another one. Not thread-safe.</summary>
+/// <summary>Collects all of a spec's rule violations, so that a tolerated violation can't mask another. Not thread-safe.</summary>
 internal sealed class SpecViolations
 {
     private readonly List<SwarmException> _rejections = [];
@@ -22,7 +22,7 @@ internal sealed class SpecViolations
         }
     }
 
-    /// <summary>Runs a check that throws its violation, and adds this violation.</summary>
+    /// <summary>Runs a check and records any violation that it throws.</summary>
     public void Collect(Action check)
     {
         try

@@ -9,17 +9,16 @@ using Extension = Swarm.Api.Objects.Extension;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Selects the objects of a backup: everything that users configured. A backup contains no tasks, because the cluster creates them. It
-/// contains no CA keys, join tokens, unlock keys, certificates, clients or leases. Nodes are included only as information, with their names
-/// and labels.
+/// Selects what goes into a backup: everything that users configured. Excludes tasks (which the cluster recreates), CA keys, join tokens,
+/// unlock keys, certificates, clients and leases. Node names and labels are included for reference only.
 /// </summary>
 internal static class BackupContent
 {
-    /// <summary>Returns the objects. Each object comes after the objects that it refers to.</summary>
+    /// <summary>Returns the objects in dependency order.</summary>
     public static IEnumerable<IStoreObject> GetObjects(IStoreReader state, ReservedKinds kinds) =>
         GetObjects(state, kinds, state.All<Resource>());
 
-    /// <summary>Returns the objects in the order in which a restore creates them. Each enumeration reads them from the state again.</summary>
+    /// <summary>Returns the objects in restore order. Each enumeration rereads them from the state.</summary>
     public static IEnumerable<IStoreObject> GetInRestoreOrder(IStoreReader state, ReservedKinds kinds)
     {
         string[] ids =
@@ -40,7 +39,7 @@ internal static class BackupContent
     }
 
     /// <summary>Returns the objects in chunks.</summary>
-    /// <param name="kinds">The backup rules of the features.</param>
+    /// <param name="kinds">The features' backup rules.</param>
     /// <param name="maxBytes">The approximate maximum size of a chunk in bytes.</param>
     public static IEnumerable<StoreSnapshot> GetChunks(IStoreReader state, ReservedKinds kinds, int maxBytes)
     {
@@ -66,7 +65,7 @@ internal static class BackupContent
         }
     }
 
-    /// <summary>Returns the objects of a chunk that a restore creates, in any order.</summary>
+    /// <summary>Returns the restorable objects in a chunk, in no particular order.</summary>
     public static IEnumerable<IStoreObject> GetRestorable(StoreSnapshot chunk) =>
         Enumerable
             .Empty<IStoreObject>()
@@ -152,8 +151,7 @@ internal static class BackupContent
         };
     }
 
-    // Only the tasks of a batch job show that it is complete, and a backup does not contain them. So a complete batch job waits for its
-    // next run there.
+    // Completion is derived from tasks, which aren't backed up, so save a completed batch job as waiting for its next run.
     private static Service GetService(Service service, IStoreReader state) =>
         service.IsBatchJob() && BatchJobRuns.HasStarted(service) && BatchJobProgress.Of(service, state).HasSucceeded
             ? service.WithJobStatus(BatchJobRuns.CreateWaiting(service.GetRun() + 1))

@@ -6,28 +6,27 @@ namespace Swarm.Manager;
 /// <summary>Options for backup and restore.</summary>
 internal sealed class BackupOptions
 {
-    /// <summary>The approximate maximum size of one part of a backup in bytes. A larger object gets its own part.</summary>
-    /// <value>From 1 KiB to 2 MiB. Default: 256 KiB.</value>
+    /// <summary>The approximate maximum size of a backup part, in bytes. Larger objects get a part to themselves.</summary>
+    /// <value>From 1 KiB to 2 MiB. The default is 256 KiB.</value>
     public int MaxPartBytes { get; set; } = 256 * 1024;
 
     /// <summary>
-    /// The maximum size of a backup to restore, in bytes of its objects. The manager loads the complete backup into memory before it
-    /// writes.
+    /// The maximum total size of the objects to restore, in bytes. The manager loads the entire backup into memory before writing.
     /// </summary>
-    /// <value>At least 1 KiB. Default: no limit. <see cref="BackupFeature"/> derives it from the memory of the manager.</value>
+    /// <value>At least 1 KiB. Unlimited by default; <see cref="BackupFeature"/> sets it based on the manager's memory.</value>
     public long MaxRestoreBytes { get; set; } = long.MaxValue;
 
     /// <summary>
-    /// The maximum size of one log entry in bytes, as in <see cref="StoreWriterOptions.MaxEntryBytes"/>. A backup that fits into one entry
-    /// is restored in one transaction. A larger backup needs several.
+    /// The maximum log entry size in bytes, matching <see cref="StoreWriterOptions.MaxEntryBytes"/>. A restore is a single transaction only
+    /// if the backup fits in one entry.
     /// </summary>
-    /// <value>From 1 KiB to 1.5 MiB. Default: 1 MiB.</value>
+    /// <value>From 1 KiB to 1.5 MiB. The default is 1 MiB.</value>
     public int MaxEntryBytes { get; set; } = 1024 * 1024;
 
-    /// <summary>The rules for restored services. Default: those of all features.</summary>
+    /// <summary>The admission rules for restored services. Defaults to the rules of the default features.</summary>
     public ServiceAdmission Admission { get; set; } = new(SwarmManager.DefaultFeatures, new ManagerStatusList());
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public void Validate()
     {

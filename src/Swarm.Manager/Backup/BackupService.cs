@@ -30,13 +30,14 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     private int _restoring;
 
     /// <summary>Creates the service.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="time">The clock. Backups contain the time of their creation.</param>
-    /// <param name="program">The name and version of the program. Backups contain this text as information for users.</param>
-    /// <param name="read">Returns the state to back up. With several managers, the read must be linearizable. Default: the committed state
-    /// of the writer.</param>
-    /// <param name="options">Limits. Default: the default values.</param>
-    /// <param name="logger">Receives a message for each backup and restore. Default: no logs.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="time">The clock used to timestamp backups.</param>
+    /// <param name="program">The application name and version, recorded in backups for reference.</param>
+    /// <param name="read">
+    /// Reads the state to back up. Must be linearizable if there are multiple managers. Defaults to the writer's committed state.
+    /// </param>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="logger">An optional logger that records each backup and restore.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public BackupService(
         StoreWriter writer,
@@ -142,9 +143,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     }
 }
 
-/// <summary>
-/// Log messages of backups. Event ids and names are part of the public contract: you can add events, but do not change existing events.
-/// </summary>
+/// <summary>Backup log messages. Event IDs and names are part of the public contract, so don't change existing events.</summary>
 internal static partial class BackupLog
 {
     [LoggerMessage(

@@ -6,12 +6,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Restores the services that applications declare. A new cluster has already created them, with other ids. Pure.</summary>
+/// <summary>
+/// Restores application-declared services, which a new cluster has already created under different IDs. Has no side effects.
+/// </summary>
 internal static class DeclaredServices
 {
     public static bool IsDeclared(Service service) => GetDeclaration(service) is not null;
 
-    /// <summary>Finds the service of this cluster that takes the place of a declared service of the backup.</summary>
+    /// <summary>Finds this cluster's counterpart of a declared service in the backup.</summary>
     public static Service? FindSuccessor(IStoreReader state, IStoreObject restored) =>
         restored is Service service
         && IsDeclared(service)
@@ -21,7 +23,7 @@ internal static class DeclaredServices
             ? stored
             : null;
 
-    /// <summary>Gives a successor the changes that operators have made to the same declaration, such as its replicas.</summary>
+    /// <summary>Carries operator changes, such as the replica count, over to a successor with the same declaration.</summary>
     public static RestoreMerge Merge(Service stored, Service restored, ServiceAdmission admission)
     {
         string name = stored.Spec.Annotations.Name;
@@ -30,7 +32,8 @@ internal static class DeclaredServices
             return new RestoreMerge(difference: $"the application declares the service {name} in another version or with other settings");
         }
 
-        // Another counter would start a run of a batch job, and an earlier start would let an earlier application win.
+        // Keep the stored values. A different ForceUpdate would start a batch job run, and an older start time would let an older
+        // application's declaration win.
         ServiceSpec spec = restored.Spec.Clone();
         spec.Task.ForceUpdate = stored.Spec.Task.ForceUpdate;
         spec.Annotations.Labels.Remove(DeployedReplicas.DeclarationStartLabel);

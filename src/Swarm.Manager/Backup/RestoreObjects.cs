@@ -6,10 +6,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Functions that a restore uses for objects of any kind.</summary>
+/// <summary>Restore helpers that work on any kind of object.</summary>
 internal static class RestoreObjects
 {
-    // The additional size of an object in a log entry: the action, new versions and times.
+    // Per-object overhead in a log entry: the action, new versions and timestamps.
     private const int ActionBytes = 96;
 
     /// <summary>Returns the maximum size of a new object in a log entry, in bytes.</summary>
@@ -18,18 +18,19 @@ internal static class RestoreObjects
     /// <summary>Returns the size of the largest object that a restore can write, in bytes.</summary>
     public static int GetMaxSize(int maxEntryBytes) => maxEntryBytes - ActionBytes;
 
-    /// <summary>Checks whether the store already contains an object of the backup.</summary>
+    /// <summary>Checks whether the store already contains an object from the backup.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the store contains a different object with this
     /// id.</exception>
     public static bool Exists(IStoreReader state, ReservedKinds kinds, IStoreObject o)
     {
-        // The managers renew certificates under the same id, and each cluster creates its own account. No service refers to these secrets.
+        // Match internal secrets by name. Managers renew certificates under the same ID, and each cluster creates its own account. No
+        // service references these secrets.
         if (o is Secret { Internal: true } && state.GetByName<Secret>(o.Name) is { Internal: true })
         {
             return true;
         }
 
-        // Running applications create the same services, kinds, work and keys. RestoreRun merges them with those of the backup.
+        // Running applications recreate their services, kinds, work and keys. RestoreRun merges these with the backed-up ones.
         if (DeclaredServices.FindSuccessor(state, o) is not null)
         {
             return true;
@@ -42,8 +43,8 @@ internal static class RestoreObjects
 
         if (Find(state, o) is not { } stored)
         {
-            // A cluster has only one ingress network, and no service refers to its id. If this network is in use, it cannot be replaced.
-            // Then it counts as the ingress network of the backup.
+            // A cluster has only one ingress network, and no service references it by ID. If it is in use and can't be replaced, treat it
+            // as the backup's ingress network.
             return o is Network network
                 && network.IsIngress()
                 && NetworkUsers.FindIngress(state) is { } ingress
@@ -63,10 +64,10 @@ internal static class RestoreObjects
     }
 
     /// <summary>
-    /// Finds the network of this cluster that a network of the backup replaces. Each cluster creates default networks with other ids, but
-    /// the services in the backup refer to the ids in the backup.
+    /// Finds the existing network that a backed-up network replaces. Default networks have different IDs in each cluster, and the restored
+    /// services reference the IDs in the backup.
     /// </summary>
-    /// <returns>The network. Null if there is none, or if it is in use.</returns>
+    /// <returns>The network, or null if there is none or it is in use.</returns>
     public static Network? FindReplaced(IStoreReader state, IStoreObject o)
     {
         if (o is not Network network || !DefaultNetworks.IsDefault(network))
@@ -84,7 +85,7 @@ internal static class RestoreObjects
         return isInUse ? null : own;
     }
 
-    /// <summary>Creates an object with its original id, content and creation time. It must not be a service.</summary>
+    /// <summary>Creates an object with its original ID, content and creation time. Services are not supported.</summary>
     public static void Create(IStoreTransaction tx, IStoreObject o)
     {
         switch (o)
@@ -134,7 +135,7 @@ internal static class RestoreObjects
         return action;
     }
 
-    /// <summary>Returns the kind, name and id of an object, for messages.</summary>
+    /// <summary>Formats an object's kind, name and ID for use in messages.</summary>
     public static string Describe(IStoreObject o) =>
         $"{o.Kind.ToString().ToLowerInvariant()} {(o.Name.Length > 0 ? o.Name : o.Id)} (id {o.Id})";
 
@@ -151,7 +152,7 @@ internal static class RestoreObjects
             _ => null,
         };
 
-    // Removes the data that the cluster itself adds and changes.
+    // Strips the fields that the cluster manages.
     private static IStoreObject WithoutClusterState(IStoreObject o) =>
         o switch
         {

@@ -8,17 +8,17 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Writes the objects of a backup to the store. If they fit into one log entry, the restore is one transaction. Otherwise, the first entry
-/// sets a label on the cluster that names the backup. The next entries create the objects in order. The last entry writes the cluster
-/// settings and removes the label. After an interruption, the same restore can continue. It does not change objects that users have created.
-/// Objects that a new cluster creates itself, such as shards and declared services, receive their data if they have none of their own yet.
+/// Writes a backup's objects to the store, in a single transaction if they fit in one log entry. Otherwise, the first entry labels the
+/// cluster with the backup ID, subsequent entries create the objects in order, and the last writes the cluster settings and removes the
+/// label. An interrupted restore can be resumed. User-created objects are never modified. Objects that a new cluster creates automatically,
+/// such as shards and declared services, receive the backup's data only if they have none yet.
 /// </summary>
 internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission, RestoreSet set, bool merge, int maxEntryBytes)
 {
     private const string UnfinishedLabel = ClusterFacts.UnfinishedRestoreLabel;
     private const int MaxDifferences = 100;
 
-    // The label of the cluster, and what the features write in the last entry.
+    // Space for the cluster label and whatever features write in the last entry.
     private const int CompletionBytes = 512;
     private const string NoCluster = "this manager has no cluster yet. Try again in a moment";
 
@@ -51,8 +51,8 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         return await ExecuteInChunksAsync(response, Chunks(missing), count, withSettings);
     }
 
-    // Returns the objects that the cluster lacks, completely or in part. Counts the others.
-    // A backup can have millions of resources, so no list keeps their messages.
+    // Returns the objects that are fully or partly missing, and counts the rest. The result is lazy because a backup can have millions of
+    // resources.
     private (IEnumerable<IStoreObject> Objects, int Count) FindMissing(StoreView state, Cluster cluster, RestoreResponse response)
     {
         var isMissing = new List<bool>();
@@ -87,7 +87,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             result = new RestoreMerge(difference: $"the managers have created another secret {o.Name}");
         }
 
-        // Only a new cluster lacks data by chance. In another one, an operator may have removed it on purpose.
+        // Fill in missing data only in a new cluster. Anywhere else, an operator may have removed it deliberately.
         return result.Write is not null && (cluster.Id == set.ClusterId || state.IsRestored())
             ? new RestoreMerge(difference: $"{o.Id} has changed since the backup")
             : result;
@@ -188,7 +188,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
     private SpecRequest ToChange(Service service) => new(SpecCause.Restore, service, service.Spec) { Backup = set.State };
 
-    // Splits the objects into chunks that fit into one log entry. The order does not change.
+    // Splits the objects into chunks that each fit in one log entry, preserving order.
     private IEnumerable<IStoreObject[]> Chunks(IEnumerable<IStoreObject> objects)
     {
         var chunk = new List<IStoreObject>();
@@ -240,7 +240,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
     }
 
-    // Applies the complete backup to a copy of the state, so that errors are found before the first write.
+    // Does a dry run against a copy of the state, to catch errors before the first write.
     private void RequireValidObjects(StoreView state, IEnumerable<IStoreObject> missing)
     {
         StoreView merged = state;
@@ -310,7 +310,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         return own.WithAnnotations(annotations.WithLabels([.. annotations.Labels.Where(l => l.Key != label), new(label, set.BackupId)]));
     }
 
-    // The cluster keeps its own name, signing settings, manager lock and Raft ticks. These settings do not belong to the workload.
+    // The cluster keeps its name, signing settings, manager lock and Raft ticks, because they aren't part of the workload.
     private ClusterSpec MergeSettings(ClusterSpec own)
     {
         Annotations annotations = own.Annotations ?? new Annotations();

@@ -9,26 +9,26 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Receives and checks a backup. The objects are available only after <see cref="Complete"/> succeeded.</summary>
+/// <summary>Buffers and validates a backup. The objects are available only after <see cref="Complete"/> succeeds.</summary>
 /// <param name="maxBytes">The maximum size of all objects in bytes.</param>
 internal sealed class RestoreSet(long maxBytes) : IDisposable
 {
     private readonly BackupCheck _check = new();
 
-    // As messages, small objects would need three times this memory.
+    // Kept serialized, because small objects take three times as much memory once parsed.
     private readonly Queue<ByteString> _chunks = new();
     private long _bytes;
 
-    /// <summary>The objects to create. Each object comes after the objects that it refers to.</summary>
+    /// <summary>The objects to create, in dependency order.</summary>
     public IEnumerable<IStoreObject> Objects { get; private set; } = [];
 
-    /// <summary>The same objects, as the state of a store.</summary>
+    /// <summary>The backup's objects as a store view.</summary>
     public StoreView? State { get; private set; }
 
-    /// <summary>The cluster settings. Null if the backup contains none.</summary>
+    /// <summary>The cluster settings, or null if the backup has none.</summary>
     public ClusterSpec? Settings { get; private set; }
 
-    /// <summary>The id of the cluster that has made the backup.</summary>
+    /// <summary>The ID of the cluster that created the backup.</summary>
     public string ClusterId { get; private set; } = "";
 
     /// <summary>Identifies the backup. Derived from the digest of its content.</summary>
@@ -61,9 +61,11 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
         }
     }
 
-    /// <summary>Checks the backup after the last part.</summary>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: parts are missing, or the objects are not a
-    /// consistent state. <see cref="SwarmErrorCode.FailedPrecondition"/>: the backup needs a missing feature.</exception>
+    /// <summary>Validates the backup after the last part has been added.</summary>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.InvalidArgument"/>: parts are missing or the objects are inconsistent.
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the backup requires a feature that this manager lacks.
+    /// </exception>
     public void Complete(ReservedKinds kinds)
     {
         if (_check.End is null)

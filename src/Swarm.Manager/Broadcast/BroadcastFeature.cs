@@ -4,7 +4,9 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>Messages between the hosts of applications. Each manager is a relay. It stores nothing, and opens no connection.</summary>
+/// <summary>
+/// Publish/subscribe between application hosts. Each manager acts as a relay, with no persistence or outbound connections.
+/// </summary>
 internal sealed class BroadcastFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)

@@ -4,8 +4,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Finds the callers that cannot reach a relay that other callers read, and appoints forwarders for them. A dead relay has no readers, so
-/// it needs no detour. Pure, and not thread-safe.
+/// Appoints forwarders for callers that can't reach a relay that others can. A dead relay has no readers, so it needs no detour. Performs
+/// no I/O and is not thread-safe.
 /// </summary>
 /// <param name="callers">The relay's open calls, oldest first.</param>
 internal sealed class DetourPlanner(List<RelayCaller> callers)
@@ -18,7 +18,7 @@ internal sealed class DetourPlanner(List<RelayCaller> callers)
 
     private bool _hasChanged;
 
-    /// <summary>Gets whether some caller lacks a relay that another one reads.</summary>
+    /// <summary>Gets whether any caller can't reach a relay that another caller can.</summary>
     public bool HasBrokenPath { get; private set; }
 
     public void SetRelays(RelayCaller caller, IEnumerable<string> relays, TimeSpan now)

@@ -5,8 +5,8 @@ using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Summarizes, per sender, what a relay's log has dropped. A returning host can then tell whether a detour already delivered all of it.
-/// Pure, and not thread-safe.
+/// Summarizes, per sender, what a relay's log has dropped, so that a reconnecting host can tell whether a detour already delivered all of
+/// it. Performs no I/O and is not thread-safe.
 /// </summary>
 internal sealed class DroppedBatches
 {

@@ -5,7 +5,7 @@ using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 
 namespace Swarm.Manager;
 
-/// <summary>Appends what the hosts send to one log, which all of them read. Pure, and not thread-safe.</summary>
+/// <summary>Appends messages from hosts to a shared log that every host reads. Performs no I/O and is not thread-safe.</summary>
 internal sealed class RelayMachine
 {
     private readonly string _id;
@@ -45,7 +45,7 @@ internal sealed class RelayMachine
         return caller;
     }
 
-    /// <returns>True if the request has news that must not wait for the next status of the other callers.</returns>
+    /// <returns>True if the other callers must be notified immediately rather than at their next status update.</returns>
     public bool Receive(RelayCaller caller, RelayRequest request, TimeSpan now)
     {
         bool isUrgent = request.Forwarded.Count > 0;
@@ -77,7 +77,7 @@ internal sealed class RelayMachine
                 _log.Add(batch, now);
             }
 
-            // This relay can be the only one that knows of the end, and the next to stop.
+            // Pass on a sender's shutdown right away. This relay may be the only one that knows, and may stop next.
             isUrgent |= batch.Epoch == BroadcastLimits.LastEpoch;
             caller.Status = batch;
             caller.NeedsResponse = true;
@@ -86,7 +86,7 @@ internal sealed class RelayMachine
         return isUrgent;
     }
 
-    /// <summary>Gets the next response for a caller. Null if there is nothing to say.</summary>
+    /// <summary>Gets the next response for a caller, or null if there is nothing to send.</summary>
     public RelayResponse? Read(RelayCaller caller, TimeSpan now)
     {
         bool hasForwarded = caller.IsDetoured && caller.ForwardedIndex < _forwarded.Next;
@@ -134,14 +134,14 @@ internal sealed class RelayMachine
     }
 }
 
-/// <summary>One open call of a host.</summary>
+/// <summary>A host's open call to the relay.</summary>
 internal sealed class RelayCaller(string sender, string hostname)
 {
     public string Sender => sender;
 
     public string Hostname => hostname;
 
-    /// <summary>Gets or sets the index of the next batch that it gets.</summary>
+    /// <summary>Gets or sets the index of the next batch to send to this caller.</summary>
     public long Index { get; set; }
 
     public TimeSpan LastHeard { get; set; }
@@ -150,16 +150,16 @@ internal sealed class RelayCaller(string sender, string hostname)
 
     public bool NeedsResponse { get; set; }
 
-    /// <summary>Gets or sets the ids of the relays that it reads. Empty until it has reported them.</summary>
+    /// <summary>Gets or sets the IDs of the relays that this caller reads from. Empty until it reports them.</summary>
     public List<string> Relays { get; set; } = [];
 
-    /// <summary>Gets or sets when it needs a detour, for each relay that only other callers read.</summary>
+    /// <summary>Gets or sets when to start a detour for each relay that only other callers can reach.</summary>
     public Dictionary<string, TimeSpan> DetourDue { get; set; } = [];
 
     public bool IsDetoured { get; set; }
 
     public bool IsForwarder { get; set; }
 
-    /// <summary>Gets or sets the index of the next forwarded batch that it gets.</summary>
+    /// <summary>Gets or sets the index of the next forwarded batch to send to this caller.</summary>
     public long ForwardedIndex { get; set; }
 }

@@ -6,10 +6,12 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service around <see cref="RelayMachine"/>. It has no timer and no memory until a host calls it. Thread-safe.</summary>
-/// <param name="mailbox">No vital one, so that a flood of messages delays no lease.</param>
-/// <param name="ids">Creates the id of the log.</param>
-/// <param name="isOnlyNode">Checks whether this manager is the whole cluster.</param>
+/// <summary>Exposes <see cref="RelayMachine"/> over gRPC. The timer and buffers are created on the first call. Thread-safe.</summary>
+/// <param name="mailbox">
+/// A regular mailbox rather than one on the dedicated threads, so that a flood of messages can't delay leases.
+/// </param>
+/// <param name="ids">Generates the log ID.</param>
+/// <param name="isOnlyNode">Checks whether this manager is the only node in the cluster.</param>
 internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool> isOnlyNode)
     : BroadcastRelay.BroadcastRelayBase,
         IAsyncDisposable
@@ -104,7 +106,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
         catch (Exception e)
             when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException or SwarmException)
         {
-            // The host calls again, and then gets the reason if it has lost its rights.
+            // The host will reconnect and, if it is no longer authorized, get the error then.
             mailbox.Post(() => End(call.Caller));
         }
     }
@@ -130,7 +132,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
 
     private void Tick()
     {
-        // The only host sends no status while it sleeps.
+        // A lone host sends no status updates while it is asleep.
         bool isAlone = _calls.Count == 1 && isOnlyNode();
         if (isAlone)
         {

@@ -6,17 +6,16 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Removes the expired certificates of removed nodes from the blacklist of the cluster. Not thread-safe.</summary>
+/// <summary>Prunes removed nodes' expired certificates from the cluster's blacklist. Not thread-safe.</summary>
 /// <remarks>
-/// The clocks of nodes can differ, so a certificate stays on the list for some time after it expired. An entry without an expiry time is
-/// kept.
+/// Entries are kept for a grace period after they expire, to allow for clock skew. Entries with no expiration time are never pruned.
 /// </remarks>
 internal sealed class BlacklistPruning : IController
 {
-    /// <summary>The time from the expiry of a certificate to its removal from the list: 7 days.</summary>
+    /// <summary>How long a certificate stays on the blacklist after it expires: 7 days.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromDays(7);
 
-    // If the clock is ahead, a revoked certificate would work again after the clock was corrected. Wrong clocks rarely last this long.
+    // Pruning while the clock is ahead would reinstate a revoked certificate once the clock is fixed. Clocks rarely stay wrong this long.
     private static readonly TimeSpan ClockTrustDelay = TimeSpan.FromDays(1);
 
     private const string TimerKey = "next";

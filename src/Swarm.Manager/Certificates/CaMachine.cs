@@ -8,9 +8,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine of the certificate service. It finds nodes in the committed state that need a signature. While this
-/// manager is the leader, it signs and stores a limited number of certificates at the same time. It responds to nodes that wait for their
-/// certificate. Not thread-safe.
+/// The certificate service's deterministic state machine. While this manager is the leader, it signs and stores pending node certificates
+/// from the committed state, with bounded concurrency. It also responds to nodes waiting for a certificate. Not thread-safe.
 /// </summary>
 internal sealed class CaMachine(CaOptions options) : ILeaderMachine
 {
@@ -26,12 +25,12 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Cluster];
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>When to call <see cref="OnTimer"/> next, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_retries.Next, _waitLimits.Next);
 
     public MachineOutputs Outputs { get; } = new();
 
-    /// <summary>This manager became the leader.</summary>
+    /// <summary>Called when this manager becomes the leader.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -39,7 +38,7 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
         OnReset(view, now);
     }
 
-    /// <summary>This manager is no longer the leader.</summary>
+    /// <summary>Called when this manager loses leadership.</summary>
     public void StopLeading()
     {
         _isLeader = false;
@@ -48,7 +47,7 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
         _inProgress.Clear();
     }
 
-    /// <summary>Processes the complete state.</summary>
+    /// <summary>Rescans the entire state.</summary>
     public void OnReset(IStoreReader view, DateTimeOffset now)
     {
         _view = view;
@@ -84,9 +83,9 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
         SignMore();
     }
 
-    /// <summary>Processes the result of a signature request.</summary>
-    /// <param name="certificate">The certificate. Null if the request failed.</param>
-    /// <param name="error">The reason of the failure. Empty after success.</param>
+    /// <summary>Handles the result of a signing request.</summary>
+    /// <param name="certificate">The certificate, or null if signing failed.</param>
+    /// <param name="error">The failure reason, or an empty string on success.</param>
     public void OnSigned(CaOutput.Sign request, ByteString? certificate, string error)
     {
         if (_inProgress.Contains(request.NodeId))
@@ -99,7 +98,7 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
         }
     }
 
-    /// <summary>Processes that an external authority could not sign a request now. The request is tried again later.</summary>
+    /// <summary>Schedules a retry after a transient external CA failure.</summary>
     public void OnSignatureDelayed(CaOutput.Sign request, DateTimeOffset now)
     {
         if (_inProgress.Remove(request.NodeId))
@@ -131,8 +130,8 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
     }
 
     /// <summary>
-    /// Registers a call that waits for the certificate of a node. The response follows when the certificate is ready. After
-    /// <see cref="CaOptions.MaxWait"/>, the response contains the current state.
+    /// Registers a call that is waiting for a node's certificate. Responds when the certificate is ready, or with the current status after
+    /// <see cref="CaOptions.MaxWait"/>.
     /// </summary>
     public void AddWaiter(long request, string nodeId, DateTimeOffset now)
     {
@@ -259,12 +258,11 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
     }
 }
 
-/// <summary>An output of <see cref="CaMachine"/>. <see cref="NodeCaService"/> executes it.</summary>
+/// <summary>An output of <see cref="CaMachine"/>, executed by <see cref="NodeCaService"/>.</summary>
 internal abstract record CaOutput : MachineOutput
 {
     /// <summary>
-    /// Sign a certificate request, then report the certificate or the error. Nodes that trust only a former root need the cross
-    /// certificates.
+    /// Sign a CSR and report the certificate or error. The cross certificates are for nodes that trust only a previous root.
     /// </summary>
     public sealed record Sign(string NodeId, ByteString Request, NodeRole Role, Cluster Cluster, ByteString CrossCertificates) : CaOutput;
 

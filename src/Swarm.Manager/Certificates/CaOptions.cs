@@ -4,33 +4,33 @@ namespace Swarm.Manager;
 /// <summary>Options for the certificate service.</summary>
 internal sealed class CaOptions
 {
-    /// <summary>The maximum number of certificates that are being signed or stored at the same time. Minimum: 1. Default: 64.</summary>
+    /// <summary>The maximum number of certificates being signed or stored concurrently. Must be at least 1. The default is 64.</summary>
     public int MaxSignaturesInFlight { get; set; } = 64;
 
     /// <summary>
-    /// The maximum number of calls that can wait for a certificate at the same time. More calls are rejected. Minimum: 1. Default: 10,000.
+    /// The maximum number of calls waiting for a certificate; additional calls are rejected. Must be at least 1. The default is 10,000.
     /// </summary>
     public int MaxWaiters { get; set; } = 10_000;
 
-    /// <summary>The maximum time that a call waits for a certificate. After this time, the response contains the current state.</summary>
+    /// <summary>How long a call waits for a certificate before returning the current status.</summary>
     internal static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
-    /// <summary>The time between two attempts to store a certificate. Must be greater than zero. Default: 1 s.</summary>
+    /// <summary>The delay before retrying a failed certificate write. Must be positive. The default is 1 second.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time between two attempts to sign a certificate, if an external authority is not reachable.</summary>
+    /// <summary>The delay before retrying when an external CA is unreachable.</summary>
     internal static readonly TimeSpan ExternalRetryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The time for which a change of the root certificate waits for a node that is not available. The node can return later: the managers
-    /// accept the last certificate that they issued to it. Must not be negative. Default: 30 s.
+    /// How long a root rotation waits for an unavailable node. The node can still reconnect later, because managers accept the last
+    /// certificate issued to it. Must not be negative. The default is 30 seconds.
     /// </summary>
     public TimeSpan RootRotationPatience { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The maximum size of a certificate request in bytes.</summary>
     internal const int MaxRequestBytes = 16 * 1024;
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {

@@ -5,7 +5,7 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Certificates of nodes and clients, and the replacement of the root certificate.</summary>
+/// <summary>Issues node and client certificates and rotates the root certificate.</summary>
 internal sealed class CertificateFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> Capabilities => [ClientsService.Feature];

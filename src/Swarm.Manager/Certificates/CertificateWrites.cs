@@ -10,9 +10,7 @@ using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// A write that stores the result of a signature request. If the node has sent a different request since then, the write does nothing.
-/// </summary>
+/// <summary>Stores the result of a signing request, unless the node has since sent a different request.</summary>
 internal sealed record CertificateWrite(string NodeId, ByteString Request, NodeRole Role, ByteString Certificate, string Error)
 {
     public void Apply(IStoreTransaction transaction)
@@ -32,25 +30,24 @@ internal sealed record CertificateWrite(string NodeId, ByteString Request, NodeR
     }
 }
 
-/// <summary>The store transactions of the certificate service, and checks of the certificate state.</summary>
+/// <summary>Store transactions and status checks for the certificate service.</summary>
 internal static class CertificateWrites
 {
-    /// <summary>Checks whether a node waits for a signature.</summary>
+    /// <summary>Checks whether a node's certificate request is waiting to be signed.</summary>
     public static bool NeedsSignature(Node node) =>
         node.Certificate is { Csr.IsEmpty: false, Status.State: Issuance.Pending or Issuance.Renew };
 
-    /// <summary>Checks whether the certificate request of a node is complete. The state then changes only after a new request.</summary>
+    /// <summary>Checks whether a node's certificate request has reached a final state.</summary>
     public static bool IsFinal(Node node) => node.Certificate?.Status?.State is Issuance.Issued or Issuance.Failed or Issuance.Rotate;
 
-    /// <summary>Creates the node object for a node that joins with a token.</summary>
+    /// <summary>Creates the store object for a node joining with a token.</summary>
     /// <exception cref="SwarmException">The token is not valid for this cluster.</exception>
     public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request)
     {
         Cluster? cluster = transaction.All<Cluster>().FirstOrDefault();
         NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token);
 
-        // If a node does not receive the response, it sends the same request again. The same request must give the same node id. Otherwise
-        // the node would get two node objects.
+        // Derive the ID from the CSR, so that a retry after a lost response doesn't create a duplicate node.
         string id = SwarmId.Format(SHA256.HashData(request.Csr.Span).AsSpan(0, SwarmId.RandomBytes));
         if (transaction.Get<Node>(id) is { } known)
         {
@@ -85,8 +82,8 @@ internal static class CertificateWrites
     }
 
     /// <summary>Stores a member's request for a new certificate. The certificate will have the node's current role.</summary>
-    /// <param name="request">The certificate request in PEM.</param>
-    /// <param name="digest">The digest of the certificate that the node uses for this request. Empty if it is unknown.</param>
+    /// <param name="request">The PEM-encoded certificate request.</param>
+    /// <param name="digest">The digest of the certificate that the node authenticated with, or an empty string if unknown.</param>
     /// <exception cref="SwarmException">The node is not a member of the cluster.</exception>
     public static Node Renew(IStoreTransaction transaction, string nodeId, ByteString request, string digest)
     {

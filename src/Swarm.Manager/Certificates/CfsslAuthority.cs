@@ -17,24 +17,24 @@ using Swarm.Unix;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// Requests certificates from servers with the API of CFSSL (<c>api/v1/cfssl/sign</c>), as SwarmKit does. The connection uses TLS with the
-/// certificate of this node, so the server can check that the caller is a manager. Thread-safe.
+/// Requests certificates through the CFSSL API (<c>api/v1/cfssl/sign</c>), as SwarmKit does. Presents this node's TLS certificate so that
+/// the server can verify that the caller is a manager. Thread-safe.
 /// </summary>
-/// <param name="credentials">Returns the current credentials of this node. If they are null, the request has no client certificate.</param>
-/// <param name="time">The clock for the validity of server certificates. Default: the system clock.</param>
+/// <param name="credentials">Returns this node's current credentials, or null to connect without a client certificate.</param>
+/// <param name="time">The clock used to validate server certificates. Defaults to the system clock.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalAuthority
 {
-    /// <summary>The timeout for one request: 5 s, as in SwarmKit.</summary>
+    /// <summary>The request timeout: 5 seconds, as in SwarmKit.</summary>
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
-    // As in SwarmKit. The largest useful certificate has about 14 KiB.
+    // Matches SwarmKit. The largest practical certificate is about 14 KiB.
     private const int MaxResponseBytes = 256 * 1024;
 
-    // The profile of the server with which it signs other authorities, as in SwarmKit.
+    // The server's profile for signing CA certificates. Matches SwarmKit.
     private const string AuthorityProfile = "CA";
 
-    // The extension "basic constraints" of a certificate that can sign others, in DER.
+    // The DER-encoded Basic Constraints extension of a CA certificate.
     private const string AuthorityConstraints = "30030101ff";
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
@@ -45,7 +45,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
         ArgumentNullException.ThrowIfNull(address);
         ArgumentNullException.ThrowIfNull(rootPem);
 
-        // The server accepts only POST at this address. But any response shows that it is reachable and trusted.
+        // The endpoint accepts only POST, but any response proves that the server is reachable and trusted.
         using var request = new HttpRequestMessage(HttpMethod.Get, address);
         _ = await SendAsync(request, address, rootPem, cancellationToken);
     }
@@ -143,7 +143,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // This is not the API of CFSSL, for example the error page of a proxy.
+            // Not a CFSSL response. It could be a proxy's error page, for example.
         }
 
         throw new SwarmException(

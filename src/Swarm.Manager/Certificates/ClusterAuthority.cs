@@ -9,23 +9,23 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Opens the certificate authority in the cluster object.</summary>
+/// <summary>Loads the CA stored in the cluster object.</summary>
 internal static class ClusterAuthority
 {
-    /// <summary>Creates the certificate authority from the root certificate and key of a cluster.</summary>
-    /// <param name="issuer">Creates signatures.</param>
+    /// <summary>Creates the CA from a cluster's root certificate and key.</summary>
+    /// <param name="issuer">Signs certificates.</param>
     /// <param name="cluster">The cluster object, with its keys.</param>
-    /// <param name="state">The cluster state. It can contain cross certificates for nodes that trust only a former root.</param>
-    /// <returns>The certificate authority. While the cluster changes its root, the new root signs.</returns>
+    /// <param name="state">The cluster state, which may contain cross certificates for nodes that trust only a previous root.</param>
+    /// <returns>The CA. During a root rotation, it signs with the new root.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the cluster has no key.</exception>
     public static ClusterCa Open(CertificateIssuer issuer, Cluster cluster, IStoreReader state) =>
         Open(issuer, cluster, FormerRoots.Read(state));
 
-    /// <summary>Creates the certificate authority from the root certificate and key of a cluster.</summary>
-    /// <param name="issuer">Creates signatures.</param>
+    /// <summary>Creates the CA from a cluster's root certificate and key.</summary>
+    /// <param name="issuer">Signs certificates.</param>
     /// <param name="cluster">The cluster object, with its keys.</param>
-    /// <param name="crossCertificates">The cross certificates for nodes that trust only a former root, in PEM.</param>
-    /// <returns>The certificate authority. While the cluster changes its root, the new root signs.</returns>
+    /// <param name="crossCertificates">The PEM-encoded cross certificates for nodes that trust only a previous root.</param>
+    /// <returns>The CA. During a root rotation, it signs with the new root.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the cluster has no key.</exception>
     public static ClusterCa Open(CertificateIssuer issuer, Cluster cluster, ByteString crossCertificates)
     {
@@ -40,32 +40,31 @@ internal static class ClusterAuthority
             );
     }
 
-    /// <summary>Gets the certificates that must follow a new certificate, so that all nodes trust it.</summary>
+    /// <summary>Gets the chain to append to a new certificate so that all nodes trust it.</summary>
     /// <param name="cluster">The cluster object.</param>
-    /// <param name="crossCertificates">The cross certificates for nodes that trust only a former root, in PEM.</param>
-    /// <returns>The certificates in PEM. Empty if all nodes trust the root that signs.</returns>
+    /// <param name="crossCertificates">The PEM-encoded cross certificates for nodes that trust only a previous root.</param>
+    /// <returns>The PEM-encoded certificates, or an empty value if all nodes trust the signing root.</returns>
     public static ByteString GetCrossCertificates(Cluster cluster, ByteString crossCertificates) =>
         cluster.RootCa?.RootRotation is { } next
             ? ByteString.CopyFrom([.. next.CrossSignedCaCert.Span, .. crossCertificates.Span])
             : crossCertificates;
 
     /// <summary>
-    /// Gets the roots that a new client must trust. While the cluster changes its root, these are both roots. So the client also works
-    /// after the change.
+    /// Gets the roots that a new client must trust. During a root rotation, both are included so that the client keeps working afterward.
     /// </summary>
-    /// <returns>The root certificates in PEM.</returns>
+    /// <returns>The PEM-encoded root certificates.</returns>
     public static ByteString GetClientRoots(Cluster cluster) =>
         cluster.RootCa?.RootRotation is { } next
             ? ByteString.CopyFrom([.. cluster.RootCa.CaCert.Span, .. next.CaCert.Span])
             : cluster.RootCa?.CaCert ?? ByteString.Empty;
 
     /// <summary>Gets the digest of the newest root certificate. It identifies the root that new clients trust.</summary>
-    /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
+    /// <returns><c>sha256:</c> followed by 64 hexadecimal digits.</returns>
     public static string GetNewestRootDigest(Cluster cluster) =>
         ClusterCa.DigestOf(PemCertificates.Normalize(cluster.RootCa?.RootRotation?.CaCert ?? cluster.RootCa?.CaCert ?? ByteString.Empty));
 }
 
-/// <summary>Keeps the certificate authority until the root changes. Reading its key takes much longer than a signature. Thread-safe.</summary>
+/// <summary>Caches the CA until the root changes, because loading its key is much slower than signing. Thread-safe.</summary>
 internal sealed class AuthorityCache(CertificateIssuer issuer)
 {
     private volatile Opened? _opened;

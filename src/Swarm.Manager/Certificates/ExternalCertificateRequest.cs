@@ -8,8 +8,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager.Internal;
 
 /// <summary>A request to an <see cref="IExternalAuthority"/>.</summary>
-/// <param name="RequestPem">The certificate request. Its public key is used.</param>
-/// <param name="Subject">The subject of the new certificate. Null: the subject of the certificate request.</param>
+/// <param name="RequestPem">The certificate request, which supplies the public key.</param>
+/// <param name="Subject">The new certificate's subject, or null to use the subject in the request.</param>
 /// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
 /// <param name="IsAuthority">True if the new certificate must be able to sign other certificates.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -20,7 +20,7 @@ public sealed record ExternalCertificateRequest(
     bool IsAuthority = false
 )
 {
-    /// <summary>Creates the request for the certificate of a node.</summary>
+    /// <summary>Creates a request for a node certificate.</summary>
     public static ExternalCertificateRequest ForNode(ByteString requestPem, string nodeId, NodeRole role, string organization)
     {
         var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId);

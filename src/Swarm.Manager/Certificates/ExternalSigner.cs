@@ -9,24 +9,24 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Signs certificates with the external authorities of a cluster. Thread-safe.</summary>
-/// <param name="authority">Connects to external authorities. Null if this manager cannot do this.</param>
-/// <param name="issuer">Checks the new certificates.</param>
+/// <summary>Signs certificates through a cluster's external CAs. Thread-safe.</summary>
+/// <param name="authority">The client for external CAs, or null if this manager doesn't support them.</param>
+/// <param name="issuer">Verifies the issued certificates.</param>
 internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateIssuer issuer)
 {
-    /// <summary>Gets the addresses of the authorities that sign certificates of a cluster now.</summary>
-    /// <returns>The addresses, in the order in which they must be tried. Empty if the cluster signs with its own key.</returns>
+    /// <summary>Gets the addresses of the external CAs that currently sign the cluster's certificates.</summary>
+    /// <returns>The addresses in the order to try them, or an empty list if the cluster signs with its own key.</returns>
     public static IReadOnlyList<Uri> GetAddresses(Cluster cluster)
     {
         RootCA root = cluster.RootCa ?? new RootCA();
         return GetAddresses(cluster.Spec?.CaConfig, root.CaCert, root.RootRotation?.CaCert ?? root.CaCert);
     }
 
-    /// <summary>Gets the addresses of the authorities that sign with a root certificate.</summary>
-    /// <param name="config">The settings of the cluster.</param>
-    /// <param name="currentRoot">The current root certificate. It belongs to all authorities for which the settings name no root.</param>
-    /// <param name="root">The root certificate that must sign.</param>
-    /// <returns>The addresses, in the order of the settings.</returns>
+    /// <summary>Gets the addresses of the external CAs that sign with the given root.</summary>
+    /// <param name="config">The cluster's CA configuration.</param>
+    /// <param name="currentRoot">The current root certificate, which is assumed for any CA configured without one.</param>
+    /// <param name="root">The root certificate to sign with.</param>
+    /// <returns>The addresses, in configuration order.</returns>
     public static IReadOnlyList<Uri> GetAddresses(CAConfig? config, ByteString currentRoot, ByteString root)
     {
         if (config is not { ExternalCas.Count: > 0 })
@@ -45,10 +45,10 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         ];
     }
 
-    /// <summary>Checks whether one of several authorities is reachable and trusted.</summary>
-    /// <param name="rootPem">The root certificate to which the certificates of the servers must belong.</param>
+    /// <summary>Checks that at least one of the CAs is reachable and trusted.</summary>
+    /// <param name="rootPem">The root that the server certificates must chain to.</param>
     /// <param name="cancellationToken">Cancels the check.</param>
-    /// <returns>The reason why no authority can be used. Null if one of them can.</returns>
+    /// <returns>The reason no CA is usable, or null if at least one is.</returns>
     public async Task<string?> FindProblemAsync(IReadOnlyList<Uri> addresses, ByteString rootPem, CancellationToken cancellationToken)
     {
         string problem = "the settings name no external certificate authority for this root certificate";
@@ -68,13 +68,13 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         return problem;
     }
 
-    /// <summary>Signs a certificate of a cluster. Tries all its authorities.</summary>
-    /// <param name="crossCertificates">The certificates that must follow the new certificate, in PEM.</param>
-    /// <param name="request">The content of the certificate.</param>
+    /// <summary>Signs a certificate, trying each of the cluster's external CAs in turn.</summary>
+    /// <param name="crossCertificates">The PEM-encoded certificates to append to the new certificate.</param>
+    /// <param name="request">Describes the certificate to issue.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The certificate with its cross certificates, in PEM.</returns>
+    /// <returns>The PEM-encoded certificate, followed by its cross certificates.</returns>
     /// <exception cref="SwarmException">
-    /// <see cref="SwarmErrorCode.InvalidArgument"/>: an authority rejected the request. Other codes: try again later.
+    /// <see cref="SwarmErrorCode.InvalidArgument"/> if a CA rejected the request. Other errors can be retried later.
     /// </exception>
     public async Task<ByteString> SignAsync(
         Cluster cluster,
@@ -97,13 +97,13 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         });
     }
 
-    /// <summary>Lets an external authority sign the certificate of a new root.</summary>
-    /// <param name="addresses">The addresses of the authority of the current root.</param>
+    /// <summary>Asks an external CA to cross-sign a new root certificate.</summary>
+    /// <param name="addresses">The addresses of the current root's CA.</param>
     /// <param name="currentRoot">The current root certificate.</param>
     /// <param name="newRoot">The new root certificate with its key.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The cross certificate in PEM.</returns>
-    /// <exception cref="SwarmException">No authority signed the certificate.</exception>
+    /// <returns>The PEM-encoded cross certificate.</returns>
+    /// <exception cref="SwarmException">No CA signed the certificate.</exception>
     public async Task<ByteString> CrossSignAsync(
         IReadOnlyList<Uri> addresses,
         ByteString currentRoot,
@@ -125,7 +125,7 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         });
     }
 
-    // Returns the first certificate that an authority signs. Throws the error of the last authority.
+    // Returns the first certificate issued, or throws the last CA's error.
     private static async Task<ByteString> TryEachAsync(IReadOnlyList<Uri> addresses, Func<Uri, Task<ByteString>> sign)
     {
         SwarmException? error = null;
@@ -144,7 +144,7 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         throw error ?? new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has no external certificate authority");
     }
 
-    // The authority is outside of the cluster. A certificate with another subject could give a worker the rights of a manager.
+    // Don't trust the external CA's response. A different subject could give a worker manager privileges.
     private void Check(Uri address, ByteString certificatePem, ByteString rootPem, CertificateSubject? subject, DateTimeOffset now)
     {
         issuer.Verify(certificatePem, rootPem, now);

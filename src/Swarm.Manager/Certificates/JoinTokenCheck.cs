@@ -6,10 +6,10 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks the token of a node that joins the cluster.</summary>
+/// <summary>Validates join tokens.</summary>
 internal static class JoinTokenCheck
 {
-    /// <summary>Gets the role that a token gives to a new node.</summary>
+    /// <summary>Gets the role that a token grants to a new node.</summary>
     /// <exception cref="SwarmException">The token is not valid for this cluster.</exception>
     public static NodeRole GetRole(Cluster? cluster, string token)
     {
@@ -17,7 +17,7 @@ internal static class JoinTokenCheck
             ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
         JoinTokens tokens = root.JoinTokens ?? new JoinTokens();
 
-        // Always compare both tokens, in constant time. Otherwise an attacker could learn about the tokens from the response time.
+        // Always compare both tokens, in constant time, to prevent timing attacks.
         bool worker = tokens.Worker.Length > 0 & JoinToken.FixedTimeEquals(tokens.Worker, token);
         bool manager = tokens.Manager.Length > 0 & JoinToken.FixedTimeEquals(tokens.Manager, token);
         if (manager | worker)

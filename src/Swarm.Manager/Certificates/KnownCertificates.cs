@@ -9,26 +9,26 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Recognizes the last certificate of a node. Managers accept it after it has expired, or after the cluster has changed its root. So a node
-/// that was off for a long time can get a new certificate. The key of a former root is not sufficient for this.
+/// Recognizes a node's most recent certificate. Managers accept it even after it expires or the root is rotated, so that a node can renew
+/// after a long time offline. A signature from a previous root is not enough.
 /// </summary>
 internal static class KnownCertificates
 {
     /// <summary>
-    /// The engine label with the digest of the certificate that the node uses, if the cluster has issued a newer certificate to it. The node
-    /// may not have received the new certificate. The label disappears when the node opens a session with the new certificate.
+    /// The engine label that holds the digest of the certificate a node is still using after a newer one was issued, which it may not have
+    /// received. The label is removed when the node opens a session with the new certificate.
     /// </summary>
     public const string Label = "swarm.ext.v1.former-certificate";
 
     private static readonly TimeSpan NewNodeTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>Checks whether a certificate is the last certificate of a node.</summary>
+    /// <summary>Checks whether a certificate is a node's most recent one.</summary>
     /// <param name="issuer">Reads the certificate.</param>
-    /// <param name="node">The node. Null if it was removed.</param>
-    /// <param name="certificatePem">The certificate. Others can follow it.</param>
+    /// <param name="node">The node, or null if it was removed.</param>
+    /// <param name="certificatePem">The certificate, optionally followed by its chain.</param>
     /// <returns>
-    /// True if the cluster issued exactly this certificate to the node, and the node has not used a newer certificate yet. Also true for a
-    /// certificate in <see cref="Label"/>, if it gives the node no other role than it has.
+    /// True if this is the last certificate issued to the node, or if it matches <see cref="Label"/> and grants no more than the node's
+    /// current role.
     /// </returns>
     public static bool Contains(CertificateIssuer issuer, Node? node, ByteString certificatePem)
     {
@@ -46,7 +46,7 @@ internal static class KnownCertificates
             );
     }
 
-    /// <summary>Checks whether a peer has a certificate that was issued after the stored certificate of its node.</summary>
+    /// <summary>Checks whether a peer's certificate was issued after the one stored for its node.</summary>
     public static bool IsNewer(CertificateIssuer issuer, Node? node, PeerIdentity peer, DateTimeOffset now)
     {
         if (node?.Certificate is not { } stored || stored.Status?.State == IssuanceStatus.Types.State.Pending)
@@ -56,7 +56,7 @@ internal static class KnownCertificates
 
         if (stored.Certificate_.IsEmpty)
         {
-            // The node has requested a renewal. A former manager can cause this at any time.
+            // A renewal is pending. A demoted manager can request one at any time, so that alone proves nothing.
             return peer.NotBefore + ClusterCa.Backdate > node.Meta?.UpdatedAt.ToTime();
         }
 
@@ -66,22 +66,23 @@ internal static class KnownCertificates
             return false;
         }
 
-        // Certificates count whole seconds. A new node can be promoted in its first second, but anybody can renew twice in a second.
+        // Certificate times have one-second resolution. Accept a tie only for a new node, which may be promoted within its first second,
+        // because any node can force a tie by renewing twice.
         bool isNewNode = validFrom + ClusterCa.Backdate - node.Meta?.CreatedAt.ToTime() < NewNodeTime;
 
-        // A stored time in the future is from a wrong clock, and says nothing about the order.
+        // A stored time in the future came from a bad clock and can't be used for ordering.
         return peer.NotBefore > validFrom || (peer.NotBefore == validFrom && isNewNode) || validFrom > now;
     }
 
-    // A manager that became a worker can still have its former certificate.
+    // A demoted manager may still have its manager certificate.
     private static bool IsWithinRole(Node node, string role) =>
         role == SwarmRoleNames.Worker || (role == SwarmRoleNames.Manager && node.Role == NodeRole.Manager);
 
-    /// <summary>Stores which certificate a node uses, before the node gets a new certificate.</summary>
+    /// <summary>Records which certificate a node is using before it is issued a new one.</summary>
     /// <param name="digest">
-    /// The digest of the certificate with which the node called. Empty if it is unknown. Then it is probably the last issued certificate.
+    /// The digest of the certificate that the node authenticated with. If empty, the last known certificate is assumed.
     /// </param>
-    /// <returns>The changed node. The same object if nothing changes.</returns>
+    /// <returns>The updated node, or the same instance if nothing changed.</returns>
     public static Node Keep(Node node, string digest)
     {
         if (node.Description is not { } description)
@@ -107,15 +108,15 @@ internal static class KnownCertificates
         return used == former ? node : node.WithDescription(WithLabel(description, used));
     }
 
-    /// <summary>Adds the certificate of a session to the description that the node sent.</summary>
+    /// <summary>Records the session's certificate in the description that the node sent.</summary>
     /// <param name="sent">The description. If it already contains <see cref="Label"/>, the label is replaced.</param>
-    /// <param name="digest">The digest of the certificate with which the node called. Empty if it is unknown.</param>
+    /// <param name="digest">The digest of the certificate that the node authenticated with, or an empty string if unknown.</param>
     public static NodeDescription AddSession(NodeDescription sent, string digest) =>
         GetLabel(sent) == digest ? sent : WithLabel(sent, digest);
 
     /// <summary>
-    /// Keeps <see cref="Label"/> only while the node does not use the last certificate that the cluster issued to it. Without the label, the
-    /// managers could reject the node when it connects again to get its new certificate.
+    /// Keeps <see cref="Label"/> until the node uses its most recently issued certificate. Without the label, managers could reject the
+    /// node when it reconnects to fetch that certificate.
     /// </summary>
     /// <returns>The description to store.</returns>
     public static NodeDescription Complete(Node stored, NodeDescription next)
@@ -145,7 +146,8 @@ internal static class KnownCertificates
 
     private static NodeDescription WithLabel(NodeDescription description, string digest)
     {
-        // All nodes of this project and of Docker describe an engine. To the scheduler, an engine without plugins is not the same as none.
+        // Our nodes and Docker's always describe an engine. Don't add one, because the scheduler treats an engine without plugins
+        // differently from no engine.
         if (description.Engine is null)
         {
             return description;

@@ -10,22 +10,22 @@ using Swarm.Store;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// Issues a certificate to a manager with the cluster state in its own log. A cluster needs this if all its managers were off until their
-/// certificates expired. Thread-safe.
+/// Issues a manager's certificate from the cluster state in its local log. This lets a cluster recover after all its managers were offline
+/// long enough for their certificates to expire. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ManagerCertificate
 {
-    /// <summary>Issues a certificate to a manager. Only the process of this manager may call this method.</summary>
+    /// <summary>Issues a certificate to a manager. Must be called only from that manager's process.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>
-    /// <param name="external">Connects to external certificate authorities. Null if this is not possible.</param>
-    /// <param name="state">The cluster state from the log of the manager.</param>
-    /// <param name="expired">The last credentials of the manager.</param>
-    /// <param name="cancellationToken">Cancels calls to external authorities.</param>
+    /// <param name="external">The client for external CAs, or null if they are not supported.</param>
+    /// <param name="state">The cluster state from the manager's log.</param>
+    /// <param name="expired">The manager's most recent credentials.</param>
+    /// <param name="cancellationToken">Cancels calls to external CAs.</param>
     /// <returns>The new credentials. The caller must save them.</returns>
     /// <exception cref="SwarmException">
-    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the node is no longer a manager, or the log contains no key. Other codes: the
-    /// external authority did not issue the certificate.
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/> if the node is no longer a manager or the log has no signing key. Other codes mean
+    /// that the external CA did not issue the certificate.
     /// </exception>
     public static async Task<NodeCredentials> IssueAsync(
         CertificateIssuer issuer,

@@ -29,12 +29,12 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     private readonly AuthorityCache _authority;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="options">Settings of the service. The constructor checks them.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="options">The service options.</param>
     /// <param name="issuer">Checks requests and signs certificates. The signing key comes from the cluster object in the store.</param>
-    /// <param name="mailbox">Runs the work of the service.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
-    /// <param name="external">Connects to external authorities, if the cluster has any. Default: this is not possible.</param>
+    /// <param name="mailbox">The mailbox that the service runs on.</param>
+    /// <param name="logger">An optional logger for errors.</param>
+    /// <param name="external">The client for external CAs, or null if they are not supported.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public NodeCaService(
         StoreWriter writer,
@@ -57,7 +57,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, _logger, Execute);
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(IssueNodeCertificateRequest request, ServerCallContext context)
@@ -193,11 +193,11 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The manager stops. The next leader signs the request.
+            // The manager is stopping. The next leader will sign the request.
         }
         catch (Exception e)
         {
-            // The application can replace the connection to the authority, so any error is possible. No caller waits for this result.
+            // A custom IExternalAuthority can throw anything, and there is no caller to propagate it to.
             RootsLog.NotSigned(_logger, request.NodeId, e.Message);
             _runner.Step(now => _machine.OnSignatureDelayed(request, now));
         }

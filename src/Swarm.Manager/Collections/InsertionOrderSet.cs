@@ -3,7 +3,7 @@ using System.Collections;
 
 namespace Swarm.Manager;
 
-/// <summary>A set that keeps the order in which items were added. Not thread-safe.</summary>
+/// <summary>A set that preserves insertion order. Not thread-safe.</summary>
 internal sealed class InsertionOrderSet<T> : IEnumerable<T>
     where T : notnull
 {
@@ -16,7 +16,7 @@ internal sealed class InsertionOrderSet<T> : IEnumerable<T>
     /// <summary>Checks whether the set contains an item.</summary>
     public bool Contains(T item) => _set.Contains(item);
 
-    /// <summary>Adds an item at the end if the set does not contain it.</summary>
+    /// <summary>Appends an item unless it is already in the set.</summary>
     public void Add(T item)
     {
         if (_set.Add(item))

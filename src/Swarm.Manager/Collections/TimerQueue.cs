@@ -1,19 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager;
 
-/// <summary>
-/// Timers of one kind, each with a key. Timers that are due are returned in the order of time, then key. Not thread-safe.
-/// </summary>
+/// <summary>A set of keyed timers, ordered by due time and then by key. Not thread-safe.</summary>
 internal sealed class TimerQueue<T>
     where T : notnull, IComparable<T>
 {
     private readonly SortedSet<(DateTimeOffset Due, T Key)> _order = new(new ByDueThenKey());
     private readonly Dictionary<T, DateTimeOffset> _due = [];
 
-    /// <summary>The time of the next timer. Null if no timer is set.</summary>
+    /// <summary>The earliest due time, or null if no timer is set.</summary>
     public DateTimeOffset? Next => _order.Count == 0 ? null : _order.Min.Due;
 
-    /// <summary>Sets a timer, and replaces an existing timer with the same key. Null removes the timer.</summary>
+    /// <summary>Sets or replaces the timer for a key. A null due time cancels it.</summary>
     public void Set(T key, DateTimeOffset? due)
     {
         if (_due.TryGetValue(key, out DateTimeOffset before))
@@ -82,7 +80,7 @@ internal sealed class TimerQueue<T>
 
     private sealed class ByDueThenKey : IComparer<(DateTimeOffset Due, T Key)>
     {
-        // The default order of texts depends on the language of the machine.
+        // The default string comparer is culture-sensitive.
         private readonly IComparer<T> _keys = StringComparer.Ordinal as IComparer<T> ?? Comparer<T>.Default;
 
         public int Compare((DateTimeOffset Due, T Key) x, (DateTimeOffset Due, T Key) y)
@@ -93,10 +91,10 @@ internal sealed class TimerQueue<T>
     }
 }
 
-/// <summary>Combines the times of several queues.</summary>
+/// <summary>Combines due times from multiple queues.</summary>
 internal static class TimerQueue
 {
-    /// <summary>Returns the earliest time. Ignores null. Returns null if there is no time.</summary>
+    /// <summary>Returns the earliest non-null time, or null if there is none.</summary>
     public static DateTimeOffset? Earliest(params ReadOnlySpan<DateTimeOffset?> times)
     {
         DateTimeOffset? earliest = null;

@@ -6,11 +6,11 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Writes the data of a new cluster when this manager becomes the leader, if the store contains no cluster yet.</summary>
-/// <param name="bootstrap">The data of the new cluster.</param>
-/// <param name="writer">The writer of the store.</param>
-/// <param name="mailbox">Runs the work.</param>
-/// <param name="logger">Receives errors.</param>
+/// <summary>Writes the initial cluster state when this manager becomes the leader, unless the store already has a cluster.</summary>
+/// <param name="bootstrap">The initial cluster state.</param>
+/// <param name="writer">The store writer.</param>
+/// <param name="mailbox">The mailbox to run on.</param>
+/// <param name="logger">The logger.</param>
 internal sealed class BootstrapWriter(ClusterBootstrap bootstrap, StoreWriter writer, Mailbox mailbox, ILogger logger) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
@@ -49,7 +49,7 @@ internal sealed class BootstrapWriter(ClusterBootstrap bootstrap, StoreWriter wr
         }
         catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
         {
-            // The next leader writes the data.
+            // The next leader will write it.
         }
         catch (OperationCanceledException)
         {
@@ -57,7 +57,7 @@ internal sealed class BootstrapWriter(ClusterBootstrap bootstrap, StoreWriter wr
         }
         catch (Exception e)
         {
-            // No caller waits for this result, so the error must be logged here.
+            // Nothing awaits this task, so log the error here.
             ManagerLog.BootstrapFailed(logger, e);
         }
     }

@@ -4,10 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Log messages of the replicated log. Event ids and names are part of the public contract: you can add events, but do not change existing
-/// events.
-/// </summary>
+/// <summary>Consensus log messages. Event IDs and names are part of the public contract, so don't change existing events.</summary>
 internal static partial class ConsensusLog
 {
     [LoggerMessage(EventId = 204, Level = LogLevel.Error, Message = "Entry {Index} of term {Term} has an invalid format. It is ignored")]

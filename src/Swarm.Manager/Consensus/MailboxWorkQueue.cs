@@ -5,9 +5,9 @@ using Swarm.Raft;
 namespace Swarm.Manager;
 
 /// <summary>
-/// A Raft work queue that runs in a mailbox: on vital threads, or in the order that a simulation selects. Thread-safe.
+/// A thread-safe Raft work queue backed by a mailbox, so that work runs on dedicated threads or in the order chosen by a simulation.
 /// </summary>
-/// <param name="mailbox">The mailbox. Only this work queue may use it.</param>
+/// <param name="mailbox">A mailbox for this queue's exclusive use.</param>
 internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -25,8 +25,8 @@ internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsync
         }
     }
 
-    /// <summary>Closes the queue. Work that was already posted still runs. Later work is dropped.</summary>
-    /// <returns>A task that ends when the queue is idle. Do not await it inside the queue.</returns>
+    /// <summary>Closes the queue. Pending work still runs, but work posted later is dropped.</summary>
+    /// <returns>A task that completes when the queue has drained. Do not await it from within the queue.</returns>
     public ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -36,7 +36,7 @@ internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsync
         }
     }
 
-    /// <summary>Creates all work queues of a Raft node, each with its own mailbox.</summary>
+    /// <summary>Creates a Raft node's work queues, each with a separate mailbox.</summary>
     /// <returns>The work queues. The Raft node closes them when it stops.</returns>
     public static RaftWorkQueues CreateAll(IMailboxFactory mailboxes)
     {

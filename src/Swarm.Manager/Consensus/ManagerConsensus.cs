@@ -14,8 +14,8 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The replicated log of a manager: its Raft node, the connections to other members, and the member table. Pass it to a
-/// <see cref="SwarmManager"/>, which starts it. Dispose it after that manager. Thread-safe.
+/// Hosts a manager's replicated log: the Raft node, peer connections and member table. Pass it to a <see cref="SwarmManager"/>, which
+/// starts it, and dispose it after the manager. This type is thread-safe.
 /// </summary>
 public sealed class ManagerConsensus : IAsyncDisposable
 {
@@ -30,15 +30,15 @@ public sealed class ManagerConsensus : IAsyncDisposable
     private bool _disposed;
     private bool _isUpdatePending;
 
-    /// <summary>Creates the Raft node of a manager.</summary>
-    /// <param name="options">Settings of the Raft node and its connections. The constructor checks them.</param>
-    /// <param name="disk">The log on disk. This object disposes it.</param>
+    /// <summary>Creates a manager's Raft node.</summary>
+    /// <param name="options">The Raft node and connection options.</param>
+    /// <param name="disk">The on-disk log. This instance takes ownership of it.</param>
     /// <param name="connector">Connects to other managers with this node's certificate.</param>
-    /// <param name="mailboxes">Creates the mailboxes, and provides the clock.</param>
-    /// <param name="seed">Seed for all random numbers that are not secret.</param>
-    /// <param name="loggers">Creates the loggers. Default: no logs.</param>
-    /// <exception cref="ArgumentException">A setting is out of range, or the content of the log is inconsistent.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <param name="mailboxes">The mailbox factory, which also provides the clock.</param>
+    /// <param name="seed">The seed for non-cryptographic random numbers.</param>
+    /// <param name="loggers">The logger factory, or null to disable logging.</param>
+    /// <exception cref="ArgumentException">An option is out of range, or the log is inconsistent.</exception>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerConsensus(
         ManagerConsensusOptions options,
@@ -88,50 +88,50 @@ public sealed class ManagerConsensus : IAsyncDisposable
     }
 
     /// <summary>
-    /// Called after the log keys were encrypted with a new unlock key. Use it to encrypt the private key of the node again. The callback
-    /// runs in a mailbox.
+    /// Gets or sets a callback that runs in a mailbox after the unlock key protecting the log keys changes. Use it to re-encrypt the node's
+    /// private key.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action<UnlockKeyChange> UnlockKeyChanged { get; set; } = static _ => { };
 
     /// <summary>
-    /// Finds addresses of other managers, as HOST:PORT. While there is no leader, this manager calls these addresses in addition to the
-    /// addresses in its log. It runs in a mailbox. Default: finds no address.
+    /// Gets or sets a callback that discovers manager addresses (HOST:PORT) to try, besides those in the log, while there is no leader. It
+    /// runs in a mailbox. The default returns no addresses.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
         static _ => Task.FromResult<IReadOnlyList<string>>([]);
 
-    /// <summary>Gets the id of this member in the Raft group.</summary>
+    /// <summary>Gets this member's Raft ID.</summary>
     public ulong RaftId => Node.Id;
 
     /// <inheritdoc cref="RaftNode.OldestWriteAge"/>
     public TimeSpan OldestWriteAge => Node.OldestWriteAge;
 
-    /// <summary>The members of the Raft group.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the members of the Raft group.</summary>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public RaftMemberTable Members { get; }
 
     internal RaftNode Node { get; }
 
-    /// <summary>Connects the store to the replicated log.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the proposer that connects the store to the replicated log.</summary>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public RaftProposer Proposer { get; }
 
     /// <summary>Sends Raft messages to other members.</summary>
     internal RaftTransport Transport { get; }
 
-    /// <summary>The encryption keys of the log.</summary>
+    /// <summary>Gets the log encryption keys.</summary>
     internal ManagerKeys Keys => _disk.Keys;
 
     /// <inheritdoc cref="ManagerDisk.LostManagers"/>
     internal IReadOnlyList<string> LostManagers => _disk.LostManagers;
 
-    /// <summary>True after the Raft node started. Before that, it cannot know the leader.</summary>
+    /// <summary>Gets whether the Raft node has started. Until then, the leader is unknown.</summary>
     internal bool IsStarted => _isStarted;
 
     internal ManagerConsensusOptions Options { get; }
@@ -140,15 +140,17 @@ public sealed class ManagerConsensus : IAsyncDisposable
 
     internal IRpcConnector Connector { get; }
 
-    /// <summary>Creates the log of a new cluster, with this manager as its only member.</summary>
+    /// <summary>Creates the replicated log for a new cluster with this manager as its only member.</summary>
     /// <param name="directory">The directory for the log and its keys.</param>
-    /// <param name="cluster">The data of the new cluster.</param>
-    /// <param name="address">The address at which other nodes reach this manager, as HOST:PORT.</param>
-    /// <param name="connector">Connects to other managers with the certificate of this node.</param>
-    /// <param name="mailboxes">Creates the mailboxes, and provides the clock.</param>
-    /// <param name="seed">Seed for all random numbers that are not secret.</param>
-    /// <returns>The log.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: the directory already has the state of a manager. Unavailable: a disk operation failed.</exception>
+    /// <param name="cluster">The bootstrap data for the new cluster.</param>
+    /// <param name="address">This manager's advertised address, as HOST:PORT.</param>
+    /// <param name="connector">Connects to other managers with this node's certificate.</param>
+    /// <param name="mailboxes">The mailbox factory, which also provides the clock.</param>
+    /// <param name="seed">The seed for non-cryptographic random numbers.</param>
+    /// <returns>The new replicated log.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the directory already contains manager state. Unavailable: a disk operation failed.
+    /// </exception>
     public static ManagerConsensus CreateCluster(
         ManagerStateDirectory directory,
         ClusterBootstrap cluster,
@@ -191,7 +193,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends the current term if this manager is the leader. The managers then elect a leader, which can be this one again.</summary>
+    /// <summary>Steps down if this manager is the leader, triggering an election that it may win again.</summary>
     public void StepDown() => Node.StepDown(Node.Term);
 
     /// <inheritdoc/>
@@ -218,14 +220,13 @@ public sealed class ManagerConsensus : IAsyncDisposable
     internal IReadOnlyList<ServerServiceDefinition> Bind() => new RaftReceiver(Members, Transport, () => _disposed ? null : Node).Bind();
 
     /// <summary>
-    /// Called after the Raft node started. The only member of a group starts an election immediately. A key change that was interrupted by
-    /// the last stop continues.
+    /// Called once the Raft node has started. Starts an election if this is the only member, and resumes any interrupted key rotation.
     /// </summary>
     internal void OnStarted()
     {
         _isStarted = true;
 
-        // This manager may have stopped before it saved the software of the other members.
+        // The previous run may have stopped before recording which implementation each member runs.
         AskUnknownMembers();
         if (_isOnlyMember)
         {
@@ -238,7 +239,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         }
     }
 
-    /// <summary>Called after the unlock key changed. The log then uses a new data key.</summary>
+    /// <summary>Handles an unlock key change and rotates the log's data key.</summary>
     internal void OnUnlockKey(UnlockKeyChange change)
     {
         UnlockKeyChanged(change);
@@ -255,8 +256,8 @@ public sealed class ManagerConsensus : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies the Raft settings of the cluster spec. Values above the maximum are reduced to the maximum. A snapshot interval of 0 selects
-    /// the setting of this manager.
+    /// Applies the Raft settings from the cluster spec, clamping values that are too large. A snapshot interval of 0 falls back to the
+    /// local setting.
     /// </summary>
     internal void OnRaftConfig(RaftConfig config)
     {
@@ -265,7 +266,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _disk.Log.KeepOldSnapshots = (int)Math.Min(config.KeepOldSnapshots, RaftDiskOptions.MaxKeepOldSnapshots);
     }
 
-    // Disk operations block, so they need threads of their own. Tests and simulations must control all work through their mailboxes.
+    // Disk I/O blocks, so it gets dedicated threads, except in tests and simulations, which must schedule all work through mailboxes.
     private static RaftWorkQueues CreateWorkQueues(IMailboxFactory mailboxes, ulong member)
     {
         if (mailboxes is not ThreadPoolMailboxFactory)
@@ -321,12 +322,12 @@ public sealed class ManagerConsensus : IAsyncDisposable
         node.TickInterval = GetTickInterval();
         if (space.IsLimitedByMemory)
         {
-            // The log since the last snapshot is in memory, too.
+            // Log entries since the last snapshot are also held in memory.
             node.SnapshotBytes = Math.Min(node.SnapshotBytes, space.Bytes / 2);
             node.KeepBytes = Math.Min(node.KeepBytes, space.Bytes / 8);
             node.MaxLogBytes = Math.Min(node.MaxLogBytes, (space.Bytes / 2) + (space.Bytes / 8));
 
-            // The entries for a silent follower stay in memory, also after a snapshot.
+            // Entries in flight to an unresponsive follower stay in memory even after a snapshot.
             node.Core.MaxInflightBytes = Math.Min(node.Core.MaxInflightBytes, space.Bytes / 8);
         }
 
@@ -384,13 +385,13 @@ public sealed class ManagerConsensus : IAsyncDisposable
         }
         catch (LogIOException reason)
         {
-            // The log also contains the members. The kinds of members are determined again at the next contact.
+            // Not fatal: membership is also recorded in the log, and peer kinds are detected again on the next contact.
             ConsensusLog.MembersNotKept(_logger, reason.Message);
         }
     }
 
-    // The tick interval depends on the software of all members. Followers do not exchange messages before an election. A member without a
-    // log sends no messages at all. So ask each unknown member now.
+    // The tick interval depends on which implementation each member runs. Probe for it now, because followers only talk to each other
+    // during elections and a member without a log sends nothing.
     private void AskUnknownMembers()
     {
         foreach (RaftMember unknown in Members.All.Where(m => m.RaftId != RaftId && Members.Find(m.RaftId)?.Kind == RaftPeerKind.Unknown))

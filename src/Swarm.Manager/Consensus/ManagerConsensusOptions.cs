@@ -6,34 +6,33 @@ using Swarm.Raft;
 
 namespace Swarm.Manager;
 
-/// <summary>Options for the replicated log of a manager. They are read once, when <see cref="ManagerConsensus"/> is created.</summary>
+/// <summary>Options for a manager's replicated log. They are read once, when <see cref="ManagerConsensus"/> is created.</summary>
 public sealed class ManagerConsensusOptions
 {
     /// <summary>
-    /// Options for the Raft node. <see cref="ManagerConsensus"/> sets the id, the seed and the name of the group, enables fast
-    /// elections, and disables proposal forwarding.
-    /// The snapshot settings apply until the cluster spec is known (<c>ClusterSpec.raft</c>).
+    /// Gets or sets the Raft node options. <see cref="ManagerConsensus"/> overrides the ID, seed and group name, enables fast elections and
+    /// disables proposal forwarding. The snapshot settings apply until <c>ClusterSpec.raft</c> is available.
     /// </summary>
     public RaftNodeOptions Node { get; set; } = new();
 
-    /// <summary>Options for forwarding calls to the leader.</summary>
+    /// <summary>Gets or sets the options for forwarding calls to the leader.</summary>
     public LeaderForwardingOptions Forwarding { get; set; } = new();
 
     /// <summary>
-    /// The duration of a Raft tick if all members run this implementation. With <see cref="ReadMode.Lease"/>, this value always applies and
-    /// must be equal on all managers. Range: 1 ms to 60 s. Default: 100 ms.
+    /// Gets or sets the Raft tick interval used when all members run this implementation, from 1 ms to 60 seconds. With
+    /// <see cref="ReadMode.Lease"/>, it is always used and must be the same on every manager. The default is 100 ms.
     /// </summary>
     public TimeSpan TickInterval { get; set; } = FailoverBudget.Tick;
 
     /// <summary>
-    /// The duration of a Raft tick if a member runs SwarmKit, or if its software is unknown. Range: 1 ms to 60 s. Default: 1 s, as in
-    /// SwarmKit.
+    /// Gets or sets the Raft tick interval used when any member runs SwarmKit or an unknown implementation, from 1 ms to 60 seconds. The
+    /// default is 1 second, as in SwarmKit.
     /// </summary>
     public TimeSpan SwarmKitTickInterval { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {

@@ -9,8 +9,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The managers of the cluster, from the view of one of them. It forwards calls to the leader, promotes and demotes managers, and applies
-/// the settings of the cluster to the log. Thread-safe.
+/// Coordinates this manager with its peers: forwards calls to the leader, promotes and demotes managers, and applies cluster settings to
+/// the log. This type is thread-safe.
 /// </summary>
 #pragma warning disable CA1001 // StartStopList disposes the parts of this class.
 internal sealed class ManagerGroup : IOtherManagers
@@ -44,8 +44,8 @@ internal sealed class ManagerGroup : IOtherManagers
             context.CreateLogger<LeaderForwarding>()
         )
         {
-            // Raft's responses are small, so a leader that cannot receive large packets would stay in office. A padded probe stalls its
-            // Raft connections as well, and it loses the quorum.
+            // Raft responses are small, so a leader that cannot receive large packets would otherwise remain leader. A padded probe stalls
+            // its Raft connections too, making it lose quorum.
             OnSlowCall = () => consensus.Transport.Mailbox.Observe(consensus.Transport.ProbeAsync(consensus.Node.Leader)),
             IdempotentMethods = [.. context.Admission.Kinds.Features.SelectMany(static feature => feature.IdempotentMethods)],
         };
@@ -75,7 +75,7 @@ internal sealed class ManagerGroup : IOtherManagers
 
     public ILeaderRoutes Leaders => _forwarding;
 
-    /// <summary>Gets whether this manager is the leader, or knows the leader.</summary>
+    /// <summary>Gets whether this manager is the leader or knows which manager is.</summary>
     public bool HasLeader => _forwarding.HasLeader;
 
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
@@ -86,7 +86,7 @@ internal sealed class ManagerGroup : IOtherManagers
 
     public DateTimeOffset? NoLeaderSince => _forwarding.NoLeaderSince;
 
-    /// <summary>Gets whether the log works. If it has failed, this manager must stop.</summary>
+    /// <summary>Gets whether the replicated log is operational. If not, this manager must stop.</summary>
     public bool IsWorking => _consensus.Proposer.Failure is null;
 
     /// <inheritdoc cref="Raft.HardState.IsRepairing"/>
@@ -94,12 +94,12 @@ internal sealed class ManagerGroup : IOtherManagers
 
     public bool IsInstallingSnapshot => _consensus.Node.IsInstallingSnapshot;
 
-    /// <summary>Sets an action to run if the log fails. It must return immediately.</summary>
+    /// <summary>Registers a callback to run if the log fails. The callback must not block.</summary>
     public void OnFailure(Action action) => _consensus.Proposer.HasFailed += (_, _) => action();
 
     public void OnStarted() => _consensus.OnStarted();
 
-    /// <summary>Waits until this manager can vote. A new manager must first receive the log, and so must one whose log was damaged.</summary>
+    /// <summary>Waits until this manager can vote. A manager that is new or had a corrupt log must catch up first.</summary>
     public async Task WaitForVoteAsync(bool wasRepairing, CancellationToken cancellationToken)
     {
         while (IsRepairing)
@@ -157,13 +157,13 @@ internal sealed class ManagerGroup : IOtherManagers
         return running <= voters.Length / 2;
     }
 
-    /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
+    /// <summary>Returns a view of the store that includes every change acknowledged by any manager before this call.</summary>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
     /// <inheritdoc cref="RaftProposer.ConfirmLeadershipAsync"/>
     public Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay) => _consensus.Proposer.ConfirmLeadershipAsync(term, maxDelay);
 
-    /// <summary>Wraps the services that only the leader executes. If this manager is not the leader, calls go to the leader.</summary>
+    /// <summary>Wraps leader-only services so that followers forward their calls to the leader.</summary>
     public ServiceCatalog ForwardToLeader(ServiceCatalog services)
     {
         var membership = new ServiceCatalog();

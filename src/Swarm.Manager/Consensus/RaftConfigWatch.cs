@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Reports the Raft settings of the cluster spec when they change. Runs on every manager, in its mailbox.</summary>
+/// <summary>Watches the cluster spec and reports changes to its Raft settings. Runs in a mailbox on every manager.</summary>
 internal sealed class RaftConfigWatch(ChangeFeed changes, Mailbox mailbox, Action<RaftConfig> changed) : IAsyncDisposable
 {
     private readonly CancellationTokenSource _stopping = new();

@@ -12,9 +12,9 @@ using Swarm.Store;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// Connects the store to the replicated log. The store can write during a leadership term of this manager, after all earlier entries are
+/// Connects the store to the replicated log. The store becomes writable once this manager is the leader and all earlier entries have been
 /// applied. Entries and snapshots use SwarmKit's formats (<c>InternalRaftRequest</c> and <c>Snapshot</c>), so SwarmKit managers can be
-/// members. Thread-safe.
+/// members. This type is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
@@ -32,9 +32,10 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
     /// <summary>Creates a proposer. Call <see cref="Attach"/> before the store starts.</summary>
     /// <param name="members">The member table to update from the log.</param>
-    /// <param name="requestIds">The first request id. Use a new random number for each start, so that ids are unique across members and
-    /// restarts.</param>
-    /// <param name="logger">Receives errors about invalid entries. Default: no logs.</param>
+    /// <param name="requestIds">
+    /// The initial request ID. Pick a new random value at each startup to keep IDs unique across members and restarts.
+    /// </param>
+    /// <param name="logger">An optional logger for invalid entries.</param>
     internal RaftProposer(RaftMemberTable members, ulong requestIds, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -43,23 +44,22 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         _logger = logger ?? NullLogger.Instance;
     }
 
-    /// <summary>
-    /// Raised when the known leader changed, or when no leader is known. Runs in the work queue that applies entries. Handlers must return
-    /// immediately.
-    /// </summary>
+    /// <summary>Occurs on the apply queue when the leader changes or is lost. Handlers must not block.</summary>
     internal event EventHandler? LeaderHasChanged;
 
-    /// <summary>The error that stopped the Raft node of this manager. Null while the Raft node works.</summary>
+    /// <summary>Gets the error that stopped the local Raft node, or null if it has not failed.</summary>
     public Exception? Failure { get; private set; }
 
     /// <summary>Raised when <see cref="Failure"/> is set. Handlers must stop the manager immediately.</summary>
     public event EventHandler? HasFailed;
 
-    /// <summary>Gets or sets the function that runs the start of a term, perhaps a moment later. Default: it runs it at once.</summary>
+    /// <summary>
+    /// Gets or sets a hook that can briefly defer the start of a leadership term. By default, the term starts immediately.
+    /// </summary>
     internal Action<Action> BeforeLeading { get; set; } = static start => start();
 
     /// <summary>Sets the Raft node that replicates the log.</summary>
-    /// <param name="node">The Raft node. It starts together with the store.</param>
+    /// <param name="node">The Raft node, which is started along with the store.</param>
     internal void Attach(RaftNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -95,7 +95,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         request.Id = ++_requestId;
         _ownEntries.Enqueue(new OwnEntry(term, proposal.Index, request));
 
-        // Followers send tasks to their agents. But only the leader acts on features' resources.
+        // Followers need task changes promptly for their agents, whereas only the leader acts on feature resources.
         bool isUrgent = request.Action.Count == 0 || request.Action.Any(static action => action.Resource is null);
         _node!.ProposeAt(term, proposal.Index, _writer.Write(request), EntryType.Normal, _ => OnRejected(term), isUrgent);
     }
@@ -104,12 +104,14 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     public void StepDown(ulong term, string reason) => _node!.StepDown(term);
 
     /// <summary>
-    /// Returns the state for a linearizable read. It includes all changes that any manager acknowledged before the call (Raft thesis §6.4).
-    /// Works on every manager.
+    /// Performs a linearizable read, on the leader or a follower. The result includes every change acknowledged by any manager before this
+    /// call (Raft thesis §6.4).
     /// </summary>
-    /// <returns>The state.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotLeader"/>: no leader responded within two election timeouts.
-    /// <see cref="SwarmErrorCode.Unavailable"/>: too many reads are waiting, or the Raft node of this manager has stopped.</exception>
+    /// <returns>A view of the store.</returns>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.NotLeader"/>: no leader responded within two election timeouts. <see cref="SwarmErrorCode.Unavailable"/>:
+    /// too many reads are pending, or the local Raft node has stopped.
+    /// </exception>
     internal async Task<StoreView> ReadAsync(CancellationToken cancellationToken)
     {
         var view = new TaskCompletionSource<StoreView>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -125,8 +127,8 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         }
     }
 
-    /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
-    /// <exception cref="SwarmException">As for <see cref="ReadAsync"/>.</exception>
+    /// <summary>Waits for a quorum to confirm that this manager is still the leader in the given term. Does not wait on disk I/O.</summary>
+    /// <exception cref="SwarmException">See <see cref="ReadAsync"/>.</exception>
     internal async Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay)
     {
         try
@@ -141,8 +143,8 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
     object? IRaftStateMachine.Apply(in LogEntry entry)
     {
-        // MembersChanged reports a membership change after it takes effect. So the caller finds the updated table, and can request the next
-        // change.
+        // Membership changes are reported by MembersChanged once they take effect, so the caller sees the updated table and can request the
+        // next change.
         if (entry.Type == EntryType.Normal)
         {
             _listener!.EntryCommitted(entry.Index, entry.Term, entry.Data.IsEmpty ? null : GetRequest(entry));
@@ -228,7 +230,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     {
         try
         {
-            // The Raft node combines the reads of one turn, so they share one request to the other members.
+            // The Raft node batches concurrent reads into a single request to the other members.
             await _node!.ReadBarrierAsync();
             _listener!.SnapshotRequested(state => view.TrySetResult(state));
         }
@@ -242,7 +244,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         }
     }
 
-    /// <summary>Ends the term after a rejected entry. Later entries of this term would get wrong indexes.</summary>
+    /// <summary>Steps down after a rejected proposal, because later entries in this term would get the wrong indexes.</summary>
     private void OnRejected(ulong term)
     {
         _listener!.StoppedLeading(term);
@@ -251,7 +253,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
     private InternalRaftRequest? GetRequest(in LogEntry entry)
     {
-        // This manager still has the requests that it proposed. They need no parsing.
+        // Requests proposed by this manager are still in memory and do not need to be parsed.
         while (_ownEntries.TryPeek(out OwnEntry own) && own.Index <= entry.Index)
         {
             _ownEntries.TryDequeue(out _);
@@ -267,7 +269,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         }
         catch (InvalidProtocolBufferException e)
         {
-            // The bytes are equal on every member, so all members ignore this entry.
+            // Every member sees the same bytes, so they all skip this entry.
             ConsensusLog.EntryUnreadable(_logger, entry.Index, entry.Term, e);
             return null;
         }
@@ -282,7 +284,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
         public void Dispose()
         {
-            // The state needs no cleanup.
+            // Nothing to release.
         }
     }
 }

@@ -8,8 +8,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Keeps a snapshot of the only manager's state in one file. Backup tools copy the log's files at different times, so those may not fit
-/// together, but a file that is replaced atomically is always consistent. Runs in its mailbox, with no timer while the file is current.
+/// Maintains a single-file snapshot of a single-manager cluster. Backup tools may capture the log files in an inconsistent state, whereas
+/// an atomically replaced file is always consistent. Runs in its mailbox and is idle while the file is up to date.
 /// </summary>
 internal sealed class StateBackupWriter(
     StandaloneSnapshot backup,
@@ -91,7 +91,7 @@ internal sealed class StateBackupWriter(
             return;
         }
 
-        // Until it leads, the only manager may still be replaying its log.
+        // The manager may still be replaying its log until it becomes leader.
         bool isLeading = store.IsLeading;
         StoreView state = store.Committed;
         try

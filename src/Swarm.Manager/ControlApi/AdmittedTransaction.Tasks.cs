@@ -40,7 +40,7 @@ internal sealed partial class AdmittedTransaction
         tx.Create(task);
     }
 
-    // Applies the rules for the only task of a batch job.
+    // Validates the task as if it were a single-task batch job.
     private ServiceSpec AdmitStandalone(ClusterTask task)
     {
         var spec = new ServiceSpec

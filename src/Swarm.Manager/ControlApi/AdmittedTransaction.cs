@@ -17,15 +17,16 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
     : IStoreTransaction,
         IIdGenerator
 {
-    // Ids become file names on nodes, and the managers reserve some for their own records, so callers cannot choose them.
+    // IDs become file names on nodes, and the managers reserve some for internal records, so callers cannot choose them.
     private HashSet<string>? _unusedIds;
     private HashSet<string>? _writtenServices;
 
     public IIdGenerator Ids => this;
 
     /// <summary>
-    /// Gets whether a service was updated that an earlier transaction gave a spec in this log entry. Spec versions are entry indexes, so
-    /// tasks created in between would look up to date. A controller, which runs after the orchestrators, must retry in the next entry.
+    /// Gets whether this transaction updated a service whose spec was already set earlier in the same log entry. Spec versions are entry
+    /// indexes, so tasks created in between would look up to date. A controller, which runs after the orchestrators, must retry in the next
+    /// entry.
     /// </summary>
     public bool ReusesSpecVersion { get; private set; }
 
@@ -206,7 +207,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
     {
         T stored = ReadForUpdate<T>(tx, requested.Id, requested.Meta?.Version);
 
-        // All writes in one entry share a version, so there only the meta instance reveals a stale object.
+        // Writes within one log entry share a version, so detect a stale object by comparing Meta references.
         ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index != tx.EntryIndex || ReferenceEquals(stored.Meta, requested.Meta));
         return stored;
     }

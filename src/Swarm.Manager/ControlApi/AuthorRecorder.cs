@@ -13,7 +13,10 @@ using Action = Swarm.Api.Ext.ChangeRecord.Types.Action;
 
 namespace Swarm.Manager;
 
-/// <summary>Stores who made a change, in the transaction of this change. <see cref="ChangeRecords"/> reads the records. Immutable.</summary>
+/// <summary>
+/// Writes an audit record of who made a change, in the same transaction as the change. <see cref="ChangeRecords"/> reads the records. This
+/// type is immutable.
+/// </summary>
 internal sealed class AuthorRecorder(ServerCallContext context)
 {
     private static readonly ResourceRing Ring = new("changeslog", ChangeRecords.MaxRecords);
@@ -21,14 +24,14 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     private readonly ICallerIdentity? _caller = context.FindCaller();
     private readonly CallOrigin _origin = CallOrigin.Read(context.RequestHeaders ?? Metadata.Empty);
 
-    /// <summary>Stores a record, unless the settings of the object are the same as before.</summary>
-    /// <param name="tx">The transaction that has changed the object.</param>
-    /// <param name="before">The object before the change. Null if it is new.</param>
-    /// <param name="after">The object after the change. Null if it was removed.</param>
-    /// <param name="isRollback">True if a service has returned to earlier settings.</param>
+    /// <summary>Adds an audit record unless the object's settings are unchanged.</summary>
+    /// <param name="tx">The transaction that made the change.</param>
+    /// <param name="before">The object before the change, or null if it was created.</param>
+    /// <param name="after">The object after the change, or null if it was removed.</param>
+    /// <param name="isRollback">True if the change is a service rollback.</param>
     public void Add(IStoreTransaction tx, IStoreObject? before, IStoreObject? after, bool isRollback = false)
     {
-        // Programs keep their own state in resources. Their changes would soon replace all other records.
+        // Skip resources: applications store state in them, and those writes would soon evict all other records.
         if (
             _caller is null
             || (after ?? before) is not { } subject
@@ -58,7 +61,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
         ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "The last changes and their authors. The managers write these resources.");
         string id = Ring.MakeRoom(tx);
 
-        // All kinds share the names of resources. Nobody knows this name before, so nobody can take it.
+        // Resource names are shared across kinds, so use an unpredictable suffix that cannot be claimed in advance.
         string name = ChangeRecords.GetNamePrefix(subject.Id) + tx.Ids.NewId();
         tx.Create(
             new Resource
@@ -75,7 +78,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
         }
     }
 
-    // A change of the cluster can create new tokens and keys, although its spec stays the same.
+    // Cluster updates always count as changes, since they can rotate tokens and keys without changing the spec.
     private static bool AreEqual(IStoreObject? before, IStoreObject? after) =>
         (before, after) switch
         {
@@ -87,7 +90,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             _ => false,
         };
 
-    // The revisions of a service contain its changes.
+    // Services need no summary because their revisions record what changed.
     private static IEnumerable<string> Summarize(IStoreObject? before, IStoreObject? after)
     {
         if (before is null or Service || after is null)
@@ -131,7 +134,8 @@ internal sealed class AuthorRecorder(ServerCallContext context)
         return node.Id;
     }
 
-    // A manager has all keys of the cluster, so its origin is as reliable as its certificate. All other callers could name anybody.
+    // A manager holds all cluster keys, so the origin it reports is as trustworthy as its certificate. Other callers could claim to be
+    // anyone.
     private string Describe(IStoreReader state, ICallerIdentity caller)
     {
         Node? node = state.Get<Node>(caller.NodeId);

@@ -6,11 +6,11 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Changes the cluster object on request.</summary>
+/// <summary>Applies requested changes to the cluster object.</summary>
 internal static class ClusterCommands
 {
-    // Responses do not contain the signing key. So a client that changes the received spec sends it back without the key. A different
-    // certificate without a key belongs to an external authority.
+    // The signing key is redacted from responses, so restore it when a client sends the spec back. A different certificate with no key
+    // indicates an external CA.
     public static ClusterSpec KeepSigningKey(Cluster stored, ClusterSpec desired) =>
         desired.CaConfig is { SigningCaKey.IsEmpty: true } authority
         && stored.Spec?.CaConfig is { SigningCaKey.IsEmpty: false } kept
@@ -18,7 +18,7 @@ internal static class ClusterCommands
             ? desired.WithCaConfig(authority.WithSigningCaKey(kept.SigningCaKey))
             : desired;
 
-    /// <summary>Applies a valid spec and a changed root. Creates a new join token for each secret that is not null.</summary>
+    /// <summary>Applies a validated spec and any root CA change, and generates a new join token for each non-null secret.</summary>
     public static Cluster Change(
         Cluster stored,
         ClusterSpec desired,

@@ -5,7 +5,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The calls with which users read and change objects, and the history of these changes.</summary>
+/// <summary>Provides the control API for reading and modifying objects, along with the change history.</summary>
 internal sealed class ControlApiFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind, Receipts.Kind];

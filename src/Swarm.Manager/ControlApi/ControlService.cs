@@ -19,9 +19,9 @@ using StringValue = Google.Protobuf.WellKnownTypes.StringValue;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service of the control API. It validates each request. Writes go through the writer of the store, and reads include all
-/// acknowledged writes of all managers. <c>AuthorizationInterceptor</c> checks the caller before this service. Methods throw
-/// <see cref="Swarm.Core.SwarmException"/>, which the server converts to a gRPC status. Thread-safe.
+/// Implements the gRPC control API. Requests are authorized by <c>AuthorizationInterceptor</c> and validated here. Writes go through the
+/// store writer, and reads reflect every write acknowledged by any manager. Methods throw <see cref="Swarm.Core.SwarmException"/>, which
+/// the server converts to a gRPC status. This type is thread-safe.
 /// </summary>
 internal sealed class ControlService : Control.ControlBase
 {
@@ -34,14 +34,16 @@ internal sealed class ControlService : Control.ControlBase
     private readonly ServiceAdmission _admission;
 
     /// <summary>Creates the service.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="issuer">Creates the secrets of join tokens.</param>
-    /// <param name="options">Limits. Default: the default values.</param>
-    /// <param name="managers">The status of all managers, for responses about nodes. Default: no status.</param>
-    /// <param name="read">Returns the state for reads. With several managers, it must be linearizable, like
-    /// <see cref="RaftProposer.ReadAsync"/>. Default: the committed state of the writer.</param>
-    /// <param name="external">Connects to external certificate authorities. Default: this is not possible.</param>
-    /// <param name="time">The clock for the validity of root certificates. Default: the system clock.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="issuer">Generates join token secrets.</param>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <param name="managers">The manager statuses to include in node responses, if any.</param>
+    /// <param name="read">
+    /// Returns the state for reads. With multiple managers, it must be linearizable, like <see cref="RaftProposer.ReadAsync"/>. Defaults to
+    /// the writer's committed state.
+    /// </param>
+    /// <param name="external">The client for external CAs, or null if they are not supported.</param>
+    /// <param name="time">The clock used for root certificate validity. Defaults to the system clock.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public ControlService(
         StoreWriter writer,
@@ -147,7 +149,7 @@ internal sealed class ControlService : Control.ControlBase
             context,
             tx =>
             {
-                // SwarmKit checks the name before the version, and clients compare the error.
+                // Check the name before the version, as SwarmKit does, because clients depend on which error they get.
                 string name = Read<Service>(tx, request.ServiceId).Spec.Annotations.Name;
                 ControlRules.ServiceRename.Require(rollback || request.Spec.Annotations.Name == name);
                 Service stored = ReadServiceForUpdate(tx, request.ServiceId, request.ServiceVersion);
@@ -213,7 +215,7 @@ internal sealed class ControlService : Control.ControlBase
         SpecValidator.Validate(request.Spec);
         KeyRotation rotation = request.Rotation ?? new KeyRotation();
 
-        // Create the secrets before the transaction. The transaction can run twice and must then use the same secrets.
+        // Generate the secrets outside the transaction, which may run twice and must use the same values each time.
         byte[]? worker = rotation.WorkerJoinToken ? _issuer.CreateTokenSecret() : null;
         byte[]? manager = rotation.ManagerJoinToken ? _issuer.CreateTokenSecret() : null;
         var unlock = UnlockKey.Create(_issuer);
@@ -457,8 +459,8 @@ internal sealed class ControlService : Control.ControlBase
         return isCurrent ? stored : ReadForUpdate<Service>(state, id, version);
     }
 
-    // The write returns the id of its object. The response contains this object after its log entry was committed. If a later command in
-    // the same entry removed the object, the response contains the object that this command wrote.
+    // The write callback returns the object's ID. The response carries the committed object or, if a later command in the same log entry
+    // removed it, the object as this command wrote it.
     private Task<TResponse> WriteAsync<T, TResponse>(
         ServerCallContext context,
         Func<IStoreTransaction, string> write,
@@ -513,7 +515,7 @@ internal sealed class ControlService : Control.ControlBase
 
     private Task<StoreView> StateAsync(ServerCallContext context) => _state.ReadAsync(context);
 
-    // Throws after the last item if the response is too large. CalculateSize would return a wrong number for more than 2 GiB.
+    // Throws after the last item if the response is too large. Sizes are summed here because CalculateSize overflows above 2 GiB.
     private IEnumerable<T> Limit<T>(IEnumerable<T> items)
         where T : IMessage
     {

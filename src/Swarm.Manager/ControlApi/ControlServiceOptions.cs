@@ -3,20 +3,20 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Options of the control API.</summary>
+/// <summary>Options for the control API.</summary>
 internal sealed class ControlServiceOptions
 {
     /// <summary>
-    /// The maximum size of a response to a List call, in bytes. A larger response fails with
-    /// <see cref="SwarmErrorCode.ResourceExhausted"/>. The caller can then request smaller parts with id prefixes. Minimum: 64 KiB.
-    /// Default: 4 MiB, which is the default limit of gRPC clients.
+    /// Gets or sets the maximum size of a List response, in bytes. Larger responses fail with
+    /// <see cref="SwarmErrorCode.ResourceExhausted"/>, and the caller can split the request by ID prefix. Must be at least 64 KiB. The
+    /// default is 4 MiB, matching the gRPC client default.
     /// </summary>
     public int MaxResponseBytes { get; set; } = SwarmDefaults.MaxMessageSize;
 
-    /// <summary>The features whose rules apply to the requests. Default: all.</summary>
+    /// <summary>Gets or sets the features whose rules apply to requests. Defaults to all built-in features.</summary>
     public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.DefaultFeatures;
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public void Validate()
     {

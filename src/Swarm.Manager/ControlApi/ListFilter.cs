@@ -9,7 +9,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Selects the objects of the List calls. An object must match all filters, and at least one value of each filter.</summary>
+/// <summary>Filters the results of List calls. An object must match at least one value in every filter.</summary>
 internal static class ListFilter
 {
     public static IEnumerable<Cluster> Clusters(IStoreReader state, ListClustersRequest.Types.Filters f) =>
@@ -79,7 +79,7 @@ internal static class ListFilter
         return f.Kind.Length > 0 ? InOrder(state.ResourcesByKind(f.Kind)) : ByIdPrefixes<Resource>(state, f.IdPrefixes);
     }
 
-    // Returns the smallest set of tasks that an index can provide. The caller applies the other filters.
+    // Narrows the tasks using the most selective index. The caller applies the remaining filters.
     private static IEnumerable<ClusterTask> TaskCandidates(IStoreReader state, ListTasksRequest.Types.Filters filters)
     {
         if (filters.ServiceIds.Count > 0)
@@ -96,7 +96,7 @@ internal static class ListFilter
         state.Get<Service>(task.ServiceId) is { } service
         && TaskFreshness.IsUpToDate(task, service, task.NodeId.Length > 0 ? state.Get<Node>(task.NodeId) : null);
 
-    // Without prefixes, returns all objects.
+    // Returns all objects if no prefixes are given.
     private static IEnumerable<T> ByIdPrefixes<T>(IStoreReader state, RepeatedField<string> idPrefixes)
         where T : class, IStoreObject =>
         idPrefixes.Count switch

@@ -9,12 +9,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Creates and removes networks on request. Each method runs in one transaction, and checks the rules that depend on other objects.
+/// Creates and removes networks. Each method runs in a single transaction and enforces the rules that involve other objects.
 /// </summary>
 internal static class NetworkCommands
 {
-    /// <summary>Creates a network from a valid spec. The allocator then adds its addresses.</summary>
-    /// <returns>The id of the new network.</returns>
+    /// <summary>Creates a network from a validated spec. The allocator assigns its addresses later.</summary>
+    /// <returns>The new network's ID.</returns>
     public static string Create(IStoreTransaction tx, NetworkSpec spec, string? id = null)
     {
         RequestedObjects.RequireFreeName<Network>(tx, spec.Annotations.Name);
@@ -34,7 +34,7 @@ internal static class NetworkCommands
         return network.Id;
     }
 
-    /// <summary>Removes a network that nothing uses.</summary>
+    /// <summary>Removes a network, provided that it is not in use.</summary>
     public static void Remove(IStoreTransaction tx, Network network)
     {
         Annotations? annotations = network.Spec?.Annotations;
@@ -94,7 +94,7 @@ internal static class NetworkCommands
         }
     }
 
-    // Otherwise the network would exist, but no task could use it.
+    // Reject the network if the pools are exhausted, since no task could use it.
     private static void RequireFreePools(IStoreReader state, NetworkSpec spec)
     {
         if (AddressPools.FindMissingSubnet(state, spec) is { } length)
@@ -104,7 +104,7 @@ internal static class NetworkCommands
         }
     }
 
-    // Tasks would send all packets for this address into their network.
+    // A subnet containing a node's address would capture the traffic that tasks send to that node.
     private static void RequireOutside(IPNetwork[] subnets, string address, Node node)
     {
         if (IPAddress.TryParse(address, out IPAddress? parsed) && Array.FindIndex(subnets, s => s.Contains(parsed)) is >= 0 and var index)

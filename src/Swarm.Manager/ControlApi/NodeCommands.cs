@@ -9,12 +9,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Changes nodes on request. Each method runs in one transaction.</summary>
+/// <summary>Updates and removes nodes. Each method runs in a single transaction.</summary>
 internal static class NodeCommands
 {
-    /// <summary>Rejects a change of role that would leave no manager, or that this cluster does not support.</summary>
+    /// <summary>Rejects a demotion that would remove the last manager or break quorum.</summary>
     /// <param name="desired">The new role.</param>
-    /// <param name="members">The managers and their status. Empty if the status is unknown.</param>
+    /// <param name="members">The managers and their status, or an empty list if unknown.</param>
     public static void CheckRole(IStoreReader state, Node stored, NodeRole desired, IReadOnlyList<ManagerMember> members)
     {
         NodeRole before = stored.Spec?.DesiredRole ?? NodeRole.Worker;
@@ -25,8 +25,8 @@ internal static class NodeCommands
         }
     }
 
-    // Managers that left the cluster, or that existed before a new cluster was forced, still have the role of a manager, but are no members.
-    // Members that are being demoted do not count either.
+    // Managers that left the cluster or predate a forced new cluster keep the manager role but are not Raft members, so they do not count.
+    // Neither do members being demoted.
     private static bool HasOtherManager(IStoreReader state, Node node, IReadOnlyList<ManagerMember> members) =>
         members.Count == 0
             ? state.All<Node>().Any(n => n.Id != node.Id && n.Spec?.DesiredRole == NodeRole.Manager)
@@ -41,7 +41,10 @@ internal static class NodeCommands
         ControlRules.NodeDemoteQuorum.Require(rest.Length == voters.Length || reachable >= (rest.Length / 2) + 1, rest.Length, reachable);
     }
 
-    /// <summary>Gets a node with the spec of a request. A new drain gets its deadline, and a drain in progress keeps it.</summary>
+    /// <summary>
+    /// Returns the node with the requested spec applied. A new drain is given a deadline; a drain in progress keeps its deadline by
+    /// default.
+    /// </summary>
     public static Node ApplySpec(IStoreTransaction tx, Node stored, NodeSpec requested)
     {
         DrainDeadline.Validate(requested);
@@ -62,24 +65,24 @@ internal static class NodeCommands
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>
-    /// <param name="force">True to also remove a node that is READY.</param>
+    /// <param name="force">True to remove the node even if it is READY.</param>
     /// <param name="issuer">Reads the node's certificate.</param>
-    /// <param name="members">The managers and their status. Empty if the status is unknown.</param>
+    /// <param name="members">The managers and their status, or an empty list if unknown.</param>
     public static void Remove(IStoreTransaction tx, Node node, bool force, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
     {
-        // A node that was promoted but has not joined the Raft group has no vote. It can be removed.
+        // A promoted node that has not joined the Raft group has no vote, so it is safe to remove.
         bool isMember =
             members.Count > 0
                 ? members.Any(m => m.NodeId == node.Id)
                 : node.Spec?.DesiredRole == NodeRole.Manager || node.Role == NodeRole.Manager;
         bool isReady = !force && node.Status?.State == NodeStatus.Types.State.Ready;
 
-        // A demoted node stays a member for some time. Then the first rule would require a demotion that the user has already requested.
+        // A demoted node remains a member for a while. Avoid telling the user to demote it again.
         ControlRules.NodeRemoveManager.Require(!isMember || (isReady && node.Spec?.DesiredRole != NodeRole.Manager), node.Id);
         ControlRules.NodeRemoveReady.Require(!isReady, node.Id);
         Blacklist(tx, node, issuer);
 
-        // A controller handles the tasks of the removed node later, because all of them may not fit into one log entry.
+        // A controller cleans up the node's tasks later, since they might not all fit in one log entry.
         tx.Remove<Node>(node.Id);
         HostnameReservations.Release(tx, node.Id);
     }
@@ -105,7 +108,7 @@ internal static class NodeCommands
         }
         catch (SwarmException)
         {
-            // The stored certificate is invalid, so nobody can use it. The validity period of the cluster is long enough.
+            // An invalid certificate cannot be used, so the cluster's certificate lifetime is a safe fallback.
             return null;
         }
     }

@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 internal static class Redaction
 {
     /// <summary>Removes all keys from a cluster. Its spec, root certificate, join tokens and network settings remain.</summary>
-    /// <returns>A copy for a response.</returns>
+    /// <returns>A redacted copy.</returns>
     public static Cluster Cluster(Cluster cluster)
     {
         Cluster copy = cluster.WithNetworkBootstrapKeys([]).WithUnlockKeys([]).WithEncryptionKeyLamportClock(0);
@@ -28,6 +28,6 @@ internal static class Redaction
     }
 
     /// <summary>Removes the data from a secret.</summary>
-    /// <returns>A copy for a response.</returns>
+    /// <returns>A redacted copy.</returns>
     public static Secret Secret(Secret secret) => secret.WithSpec(secret.Spec?.WithData(ByteString.Empty));
 }

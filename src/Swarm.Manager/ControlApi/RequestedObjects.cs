@@ -6,10 +6,10 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds the object that a request names, with the errors of SwarmKit.</summary>
+/// <summary>Looks up the objects named in requests, failing with SwarmKit-compatible errors.</summary>
 internal static class RequestedObjects
 {
-    /// <summary>Gets the name of a kind in errors, for example "service".</summary>
+    /// <summary>Gets the noun for an object kind in error messages, such as "service".</summary>
     public static string KindOf<T>() => ObjectKinds.Noun(ObjectKinds.Of<T>());
 
     public static void RequireId<T>(string id) => ControlRules.ObjectId.Require(id.Length > 0, KindOf<T>());
@@ -34,7 +34,7 @@ internal static class RequestedObjects
         return stored;
     }
 
-    /// <summary>Finds a network by its id, or by its name if the id is empty.</summary>
+    /// <summary>Finds a network by ID, or by name if the ID is empty.</summary>
     public static Network ReadNetwork(IStoreReader state, string id, string name) =>
         id.Length > 0
             ? Read<Network>(state, id)

@@ -5,7 +5,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Changes extensions, which are resource kinds that users define, and their resources.</summary>
+/// <summary>Modifies extensions (user-defined resource kinds) and their resources.</summary>
 internal static class ResourceCommands
 {
     public static void Remove(IStoreTransaction tx, Extension stored)
@@ -29,7 +29,8 @@ internal static class ResourceCommands
         tx.Remove<Resource>(stored.Id);
     }
 
-    // Without its record, a client could not be revoked. With a changed lease, two nodes could do the same work.
+    // Protects internal records: deleting a client's record would prevent its revocation, and editing a lease could let two nodes do the
+    // same work.
     public static void RequireFreeKind(IStoreReader state, ReservedKinds kinds, string kind) =>
         ControlRules.ResourceReserved.Require(!kinds.Contains(state, kind), kind);
 

@@ -11,7 +11,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that returns services to earlier specs, and promotes canaries. The control API lists the specs, as resources. Thread-safe.
+/// The gRPC service that rolls services back to earlier revisions and promotes canaries. Revisions are listed as resources through the
+/// control API. This type is thread-safe.
 /// </summary>
 internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admission) : Api.Ext.Revisions.RevisionsBase
 {
@@ -21,7 +22,7 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
         "service {0} has no canaries to promote: {1}"
     );
 
-    /// <summary>Lets an update continue after its canaries.</summary>
+    /// <summary>Lets an update proceed past its canary stage.</summary>
     /// <exception cref="SwarmException">The service has no canaries.</exception>
     public static void Promote(IStoreTransaction tx, Service service)
     {

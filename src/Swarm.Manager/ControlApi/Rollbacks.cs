@@ -7,19 +7,19 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds the spec to which a user wants to return a service.</summary>
+/// <summary>Resolves the target spec for a manual service rollback.</summary>
 internal static class Rollbacks
 {
     private const string Message = "manually requested rollback";
 
-    /// <summary>Gets the change that swaps the current and the previous spec of a service, with their versions.</summary>
+    /// <summary>Creates a request that swaps a service's current and previous specs, along with their versions.</summary>
     public static SpecRequest ToPrevious(Service stored)
     {
         ServiceSpec previous = stored.PreviousSpec ?? throw ControlRules.ServiceRollback.Rejection(stored.Id);
         return new SpecRequest(SpecCause.Rollback, stored, previous) { Version = stored.PreviousSpecVersion, Message = Message };
     }
 
-    /// <summary>Gets the change that returns a service to one of its revisions. Null if the service already has this revision.</summary>
+    /// <summary>Creates a request that rolls a service back to a revision, or returns null if it is already at that revision.</summary>
     public static SpecRequest? ToRevision(IStoreTransaction tx, Service stored, ulong number)
     {
         string? name = stored.Spec?.Annotations?.Name;

@@ -9,21 +9,21 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Calculates which root certificates a cluster has after a change of its spec. It creates keys and can call external authorities, so it
-/// must run before the transaction. Thread-safe.
+/// Computes the cluster's root CA state after a spec change. It generates keys and may call external CAs, so it must run before the
+/// transaction. This type is thread-safe.
 /// </summary>
-/// <param name="issuer">Creates and checks certificates.</param>
-/// <param name="external">Signs with external authorities.</param>
+/// <param name="issuer">Issues and validates certificates.</param>
+/// <param name="external">Signs certificates through external CAs.</param>
 internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner external, TimeProvider time)
 {
-    // A root that expires soon would need the next change immediately.
+    // A root that is about to expire would have to be rotated again right away.
     private static readonly TimeSpan MinValidity = TimeSpan.FromDays(365);
 
-    /// <summary>Calculates the root certificates.</summary>
-    /// <param name="stored">The cluster before the change, with its keys.</param>
-    /// <param name="desired">The new settings, with all keys.</param>
-    /// <param name="cancellationToken">Cancels calls to external authorities.</param>
-    /// <returns>The new value. The same object as before if the root certificates do not change.</returns>
+    /// <summary>Computes the root CA state for the new spec.</summary>
+    /// <param name="stored">The current cluster object, including its keys.</param>
+    /// <param name="desired">The new spec, including its keys.</param>
+    /// <param name="cancellationToken">Cancels calls to external CAs.</param>
+    /// <returns>The new root CA state, or the existing instance if nothing changed.</returns>
     /// <exception cref="SwarmException">The new settings are not valid for this cluster.</exception>
     public async Task<RootCA> ApplyAsync(Cluster stored, ClusterSpec desired, CancellationToken cancellationToken)
     {
@@ -50,8 +50,8 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
         var next = new CertificateKeyPair(certificate, after.SigningCaKey);
         if (certificate.Equals(PemCertificates.Normalize(root.CaCert)))
         {
-            // The cluster stays with its root, or returns to it. Certificates of the other root remain valid, because the cross certificate
-            // follows them.
+            // Keep the current root and abort any rotation. Certificates issued by the other root remain valid because their chain includes
+            // the cross-signed certificate.
             return root.WithCaKey(next.KeyPem).WithRootRotation(null).WithLastForcedRotation(after.ForceRotate);
         }
 
@@ -89,7 +89,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
             .WithLastForcedRotation(config.ForceRotate);
     }
 
-    // Without its own key, the cluster needs an external authority. So the last one cannot be removed.
+    // A cluster without a signing key depends on an external CA, so the last one cannot be removed.
     private async Task<RootCA> KeepAsync(RootCA root, CAConfig before, CAConfig after, CancellationToken cancellationToken)
     {
         (ByteString certificate, ByteString key) = root.RootRotation is { } next ? (next.CaCert, next.CaKey) : (root.CaCert, root.CaKey);
@@ -130,7 +130,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
 
         ControlRules.ClusterSigningKey.Require(issuer.IsKeyOf(certificate, config.SigningCaKey));
 
-        // Nodes could not distinguish the new root from the old one.
+        // With the same key, nodes could not tell the new root from the old one.
         ControlRules.ClusterSigningCertificate.Require(
             certificate.Equals(PemCertificates.Normalize(root.CaCert)) || !issuer.IsKeyOf(root.CaCert, config.SigningCaKey),
             "it must have another key than the current root certificate"

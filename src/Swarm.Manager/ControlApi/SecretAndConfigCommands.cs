@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Changes and removes secrets and configs on request. Each method runs in one transaction.</summary>
+/// <summary>Updates and removes secrets and configs. Each method runs in a single transaction.</summary>
 internal static class SecretAndConfigCommands
 {
     public static Secret Update(Secret stored, SecretSpec desired)
@@ -57,7 +57,7 @@ internal static class SecretAndConfigCommands
             && (container.Secrets.Any(s => s.SecretId == id) || container.Configs.Any(c => c.ConfigId == id))
         );
 
-    // Responses do not contain the data of secrets. So a client that changes the received spec sends it back without the data.
+    // Secret data is redacted from responses, so empty data in a round-tripped spec means unchanged.
     private static bool IsSame(ByteString stored, ByteString desired) => desired.IsEmpty || desired.Equals(stored);
 
     private static Annotations ChangeLabels(Annotations stored, Annotations? desired, bool isContentSame)

@@ -7,11 +7,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Adds the default values to a service spec, for clients that want to see the effective values.</summary>
+/// <summary>Fills in service spec defaults for clients that want to see the effective values.</summary>
 internal static class ServiceDefaults
 {
-    /// <summary>Adds the default values to the spec of a service.</summary>
-    /// <returns>A copy with SwarmKit's defaults for all values that are not set.</returns>
+    /// <summary>Fills in the defaults in a service's spec.</summary>
+    /// <returns>A copy with SwarmKit's defaults applied to unset fields.</returns>
     public static Service Fill(Service service)
     {
         if (service.Spec is not { } spec)

@@ -8,11 +8,11 @@ using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Manager;
 
-/// <summary>Counts the tasks of services by state.</summary>
+/// <summary>Computes per-service task counts.</summary>
 internal static class ServiceStatuses
 {
-    /// <summary>Counts the tasks of a service.</summary>
-    /// <param name="serviceId">The id of the service. If the service does not exist, all counts are 0.</param>
+    /// <summary>Counts a service's desired, running and completed tasks.</summary>
+    /// <param name="serviceId">The service ID. All counts are zero if the service does not exist.</param>
     public static ServiceStatus CountTasks(IStoreReader state, string serviceId)
     {
         var status = new ServiceStatus { ServiceId = serviceId };
@@ -50,7 +50,8 @@ internal static class ServiceStatuses
                 status.RunningTasks++;
             }
 
-            // A slot of a batch job can have two completed tasks if its first node was lost for some time. The tasks are ordered by slot.
+            // Count each batch job slot once: it can have two completed tasks if its first node was temporarily lost. Tasks are ordered by
+            // slot.
             bool isCounted = service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob && completedSlot == task.Slot;
             if (observed == TaskState.Complete && !isCounted)
             {

@@ -8,8 +8,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Server interceptor that stores the trace of a call in the service that the call creates or changes. So the trace includes the start of
-/// the tasks. Without a trace, it removes the trace of an earlier call. Thread-safe.
+/// A server interceptor that stores a call's trace context on the service being created or updated, so that task startup appears in the
+/// trace. An untraced call clears the previous context. This type is thread-safe.
 /// </summary>
 internal sealed class TraceFilter(TimeProvider time) : Interceptor
 {

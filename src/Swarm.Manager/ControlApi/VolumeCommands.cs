@@ -7,10 +7,12 @@ using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Manager;
 
-/// <summary>Changes cluster volumes on request. The leader creates and deletes them with their storage plugin after the response.</summary>
+/// <summary>
+/// Creates, updates and removes cluster volumes. The leader calls the storage plugin asynchronously to provision or delete the storage.
+/// </summary>
 internal static class VolumeCommands
 {
-    /// <summary>Creates a volume from a valid spec, and returns its id.</summary>
+    /// <summary>Creates a volume from a validated spec and returns its ID.</summary>
     public static string Create(IStoreTransaction tx, VolumeSpec spec, string? newId = null)
     {
         RequestedObjects.RequireFreeName<Volume>(tx, spec.Annotations.Name);
@@ -37,7 +39,7 @@ internal static class VolumeCommands
     {
         if (force)
         {
-            // The plugin keeps its data. This is the last resort if the plugin no longer exists.
+            // A last resort for when the plugin is gone. The underlying data is not deleted.
             tx.Remove<Volume>(stored.Id);
             return;
         }

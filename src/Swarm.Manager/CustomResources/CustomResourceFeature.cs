@@ -5,7 +5,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The application's own resource kinds, and their reconcilers.</summary>
+/// <summary>Provides application-defined resource kinds and runs their reconcilers.</summary>
 internal sealed class CustomResourceFeature : BuiltInFeature
 {
     private readonly CustomResourceUsage _usage = new();

@@ -11,8 +11,8 @@ public sealed class ReconcileResult<TStatus>(TStatus status)
     public TStatus Status { get; } = status ?? throw new ArgumentNullException(nameof(status));
 
     /// <summary>
-    /// Gets how soon to reconcile again even if nothing changes. It is clamped between 100 ms and
-    /// <see cref="ReconcilerOptions.ResyncInterval"/>. Default: null, which waits for the next resync, as an infinite value does.
+    /// Gets how soon to reconcile again even if nothing changes, clamped between 100 ms and <see cref="ReconcilerOptions.ResyncInterval"/>.
+    /// Null (the default) or an infinite value waits for the next resync.
     /// </summary>
     public TimeSpan? RequeueAfter { get; init; }
 }

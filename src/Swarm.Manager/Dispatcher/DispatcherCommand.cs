@@ -9,21 +9,23 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A write of the dispatcher. It checks the current state first, so it is safe to execute it late or twice.</summary>
+/// <summary>
+/// A store write issued by the dispatcher. It checks the current state first, so it is safe to run late or more than once.
+/// </summary>
 internal abstract record DispatcherCommand(string Name)
 {
     public abstract void Apply(IStoreTransaction transaction);
 
     public sealed record NodeWrite(string NodeId, NodeStatus.Types.State State, string Message, string? Addr, NodeDescription? Description)
     {
-        /// <summary>The number of retries after errors.</summary>
+        /// <summary>Gets how many times this write has been retried.</summary>
         public int Retries { get; init; }
     }
 
     /// <summary>A task status that a node reported.</summary>
     public sealed record StatusWrite(string NodeId, string TaskId, ClusterTaskStatus Status, long Request, int Size);
 
-    /// <summary>A write for the nodes that one manager serves. A follower sends it to the leader.</summary>
+    /// <summary>A write made on behalf of a manager's connected nodes. Followers forward it to the leader.</summary>
     public abstract record ForNodes(string Name) : DispatcherCommand(Name)
     {
         public abstract ServedNodeWrites ToRequest();
@@ -44,7 +46,7 @@ internal abstract record DispatcherCommand(string Name)
             };
     }
 
-    /// <summary>Records that a node no longer uses volumes.</summary>
+    /// <summary>Records that a node has released the specified volumes.</summary>
     public sealed record ReleaseVolumes(string NodeId, IReadOnlyList<string> VolumeIds) : ForNodes("dispatcher.volumes")
     {
         public override ServedNodeWrites ToRequest() =>
@@ -62,7 +64,7 @@ internal abstract record DispatcherCommand(string Name)
         }
     }
 
-    /// <summary>Writes the status of nodes, and their descriptions if they are set.</summary>
+    /// <summary>Writes node statuses and, where provided, descriptions.</summary>
     public sealed record WriteNodes(IReadOnlyList<NodeWrite> Nodes) : DispatcherCommand("dispatcher.nodes")
     {
         public override void Apply(IStoreTransaction transaction)
@@ -80,7 +82,7 @@ internal abstract record DispatcherCommand(string Name)
             }
         }
 
-        // A node that reports no name for a moment keeps its name.
+        // A temporarily empty host name does not count as a rename.
         private static bool IsRenamed(Node before, Node after) =>
             before.Description?.Hostname is { Length: > 0 } name && after.Description?.Hostname is { Length: > 0 } next && name != next;
 
@@ -115,7 +117,7 @@ internal abstract record DispatcherCommand(string Name)
             return changed;
         }
 
-        // An agent can describe its node before its container engine has responded.
+        // Fill gaps from the previous description, since an agent may report before its container engine responds.
         private static NodeDescription KeepLast(Node node, NodeDescription next) =>
             next.IsComplete() ? next : next.Complete(node.Description);
     }
@@ -164,13 +166,14 @@ internal abstract record DispatcherCommand(string Name)
             }
         }
 
-        // A follower repeats a write for some seconds. Meanwhile, the node can report again. Later, an older time only shows that its clock was set.
+        // A follower retries a write for several seconds, so a newer report can overtake it. Outside that window, an older timestamp just
+        // means the node's clock was adjusted.
         private static bool IsOvertaken(ClusterTaskStatus? stored, ClusterTaskStatus reported, Timestamp now) =>
             stored?.State == reported.State
             && reported.Timestamp.ToTime() < stored.Timestamp.ToTime()
             && now.ToTime() - stored.AppliedAt.ToTime() < MaxRepeatTime;
 
-        // The fields that a manager adds are not part of the report.
+        // Ignore the fields that the manager adds.
         private static bool SameReport(ClusterTaskStatus? stored, ClusterTaskStatus reported)
         {
             if (stored is null)
@@ -214,7 +217,7 @@ internal abstract record DispatcherCommand(string Name)
             }
         }
 
-        /// <summary>Checks whether the node of a task has not started to prepare it.</summary>
+        /// <summary>Returns true if the node has not started preparing the task.</summary>
         public static bool CanBeRejected(ClusterTask task) => task.ObservedState() <= TaskState.Accepted;
     }
 

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The inputs that come from other managers, and from a change of leader.</summary>
+/// <summary>Handles leadership changes and input from other managers.</summary>
 internal sealed partial class DispatcherMachine
 {
     // Null unless this manager is the leader.
@@ -17,13 +17,17 @@ internal sealed partial class DispatcherMachine
     // Only the leader knows which managers are reachable. Its list stays valid during an election.
     private IReadOnlyList<string> _missingAtLeader = [];
 
-    /// <summary>True if another manager can be the leader. This manager then keeps its sessions while it has contact with a leader.</summary>
+    /// <summary>
+    /// Gets or sets whether this manager can serve nodes as a follower, keeping its sessions as long as it is in contact with a leader.
+    /// </summary>
     public bool CanFollow { get; set; }
 
-    /// <summary>How often a node missed its heartbeats without an announced shutdown, in all leadership terms of this manager.</summary>
+    /// <summary>
+    /// Gets how many times a node timed out without announcing a shutdown, across all of this manager's leadership terms.
+    /// </summary>
     public long LostNodes => _lostInEarlierTerms + (_liveness?.LostNodes ?? 0);
 
-    /// <summary>This manager became the leader. It writes nothing: all nodes keep their status and their sessions.</summary>
+    /// <summary>Called when this manager becomes the leader. Nodes keep their status and sessions, so no writes are needed.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -41,7 +45,7 @@ internal sealed partial class DispatcherMachine
         _outputs.Add(new DispatcherOutput.CheckFormerLeader());
     }
 
-    /// <summary>This manager is no longer the leader.</summary>
+    /// <summary>Called when this manager loses leadership.</summary>
     public void StopLeading()
     {
         if (_liveness is null)
@@ -62,7 +66,7 @@ internal sealed partial class DispatcherMachine
         }
     }
 
-    /// <summary>Starts the time in which a former leader must hear from the next leader.</summary>
+    /// <summary>Starts the timeout for a former leader to hear from its successor.</summary>
     public void ExpectLeader(DateTimeOffset now)
     {
         if (_liveness is null && _isServing)
@@ -71,7 +75,7 @@ internal sealed partial class DispatcherMachine
         }
     }
 
-    /// <summary>This manager stops. Closes all streams.</summary>
+    /// <summary>Closes all streams when the manager stops.</summary>
     public void Stop()
     {
         StopLeading();
@@ -84,14 +88,14 @@ internal sealed partial class DispatcherMachine
     /// <inheritdoc cref="NodeLiveness.OnManagerEnded"/>
     public void OnManagerEnded(IEnumerable<string> nodeIds, DateTimeOffset now) => _liveness?.OnManagerEnded(nodeIds, _view, now);
 
-    /// <summary>A follower has opened its link to this manager.</summary>
+    /// <summary>Called when a follower opens a link to this manager.</summary>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public void OpenLink(long stream, string managerId, DateTimeOffset now) =>
         (_liveness ?? throw LeaderErrors.NotLeader()).OpenLink(stream, managerId, now);
 
-    /// <summary>Processes a report of a follower, and responds to it.</summary>
-    /// <param name="stream">The number of the link.</param>
-    /// <param name="index">The version of the committed state.</param>
+    /// <summary>Processes and responds to a follower's report.</summary>
+    /// <param name="stream">The link's stream number.</param>
+    /// <param name="index">The committed log index.</param>
     public void OnReport(long stream, ServedNodeChanges report, ulong index, DateTimeOffset now)
     {
         if (_liveness is { } liveness)
@@ -109,7 +113,7 @@ internal sealed partial class DispatcherMachine
         }
     }
 
-    /// <summary>This manager has opened a link to the leader.</summary>
+    /// <summary>Called when this manager opens a link to the leader.</summary>
     public void OnLinkOpened(DateTimeOffset now)
     {
         if (_liveness is null)
@@ -119,13 +123,13 @@ internal sealed partial class DispatcherMachine
         }
         else
         {
-            // The end of this manager's own term has not arrived yet.
+            // The state machine has not yet been told that it lost leadership.
             _outputs.Add(new DispatcherOutput.CloseLink());
         }
     }
 
-    /// <summary>Processes the response of the leader to a report.</summary>
-    /// <param name="index">The version of this manager's committed state.</param>
+    /// <summary>Processes the leader's response to a report.</summary>
+    /// <param name="index">This manager's committed log index.</param>
     public void OnLinkResponse(ServedNodeChangesResponse response, ulong index, DateTimeOffset now)
     {
         Disconnect(response.MovedNodeIds, now);
@@ -133,10 +137,10 @@ internal sealed partial class DispatcherMachine
         _isServing |= _reports.OnResponse(response.Index, index, now);
     }
 
-    /// <summary>The link to the leader has ended.</summary>
+    /// <summary>Called when the link to the leader closes.</summary>
     public void OnLinkClosed() => _reports.OnClosed();
 
-    /// <summary>The leader is a SwarmKit manager, and must serve all nodes itself. So the nodes must connect again.</summary>
+    /// <summary>Forces nodes to reconnect when the leader turns out to run SwarmKit, which serves all nodes itself.</summary>
     public void OnLinkRejected()
     {
         if (_liveness is null)
@@ -145,7 +149,7 @@ internal sealed partial class DispatcherMachine
         }
     }
 
-    /// <summary>No leader can be elected now. So nodes need not wait for one.</summary>
+    /// <summary>Stops serving on quorum loss, so that nodes do not wait for a leader that cannot be elected.</summary>
     public void OnQuorumLost()
     {
         if (_liveness is null)
@@ -185,7 +189,8 @@ internal sealed partial class DispatcherMachine
         }
     }
 
-    // Such a node may use another manager since long, for example if this manager was paused. A new report would take the node from there.
+    // A silent node may have moved to another manager long ago, for example while this one was suspended. Reporting it as connected would
+    // steal it back.
     private void DisconnectSilentNodes(DateTimeOffset now) =>
         Disconnect(
             [
@@ -196,7 +201,7 @@ internal sealed partial class DispatcherMachine
             now
         );
 
-    // The node may have returned in the meantime. So the leader gets a report, and the wait for heartbeats continues.
+    // The node may have reconnected in the meantime, so notify the leader and leave the heartbeat timer running.
     private void Disconnect(IEnumerable<string> nodeIds, DateTimeOffset now)
     {
         foreach (string nodeId in nodeIds)

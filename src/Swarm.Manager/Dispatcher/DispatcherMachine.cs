@@ -10,9 +10,10 @@ using State = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine of the dispatcher. Each manager serves its own nodes from its own state, with <see cref="NodeSessions"/>,
-/// <see cref="Heartbeats"/>, <see cref="AssignmentStreams"/> and <see cref="TaskStatusReports"/>. The changes of the sessions go to the
-/// <see cref="NodeLiveness"/> of the leader: directly, or through <see cref="LeaderReports"/>. Not thread-safe.
+/// The dispatcher's deterministic state machine. Each manager serves its connected nodes from local state, using
+/// <see cref="NodeSessions"/>, <see cref="Heartbeats"/>, <see cref="AssignmentStreams"/> and <see cref="TaskStatusReports"/>. Session
+/// changes go to the leader's <see cref="NodeLiveness"/>, either directly or through <see cref="LeaderReports"/>. This type is not
+/// thread-safe.
 /// </summary>
 internal sealed partial class DispatcherMachine : ILeaderMachine
 {
@@ -32,11 +33,11 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     private Cluster? _cluster;
     private bool _isServing;
 
-    /// <summary>Creates the state machine of a manager that serves no nodes yet.</summary>
-    /// <param name="options">Settings. They must be valid.</param>
-    /// <param name="managerNodeId">The node id of this manager. Written task statuses contain it.</param>
-    /// <param name="random">Varies the heartbeat periods.</param>
-    /// <param name="ids">Creates session ids.</param>
+    /// <summary>Initializes a state machine that is not yet serving nodes.</summary>
+    /// <param name="options">The validated options.</param>
+    /// <param name="managerNodeId">This manager's node ID, recorded in the task statuses it writes.</param>
+    /// <param name="random">The source of heartbeat jitter.</param>
+    /// <param name="ids">Generates session IDs.</param>
     public DispatcherMachine(DispatcherOptions options, string managerNodeId, SeededRandom random, IIdGenerator ids)
     {
         _options = options;
@@ -53,7 +54,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     public IReadOnlyCollection<ObjectKind> Kinds =>
         [ObjectKind.Cluster, ObjectKind.Node, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Volume, ObjectKind.Task];
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
         TimerQueue.Earliest(
             _heartbeats.NextTimer,
@@ -77,7 +78,9 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     }
 
     /// <summary>Sets the managers that nodes can connect to, and sends them to all nodes.</summary>
-    /// <param name="isFromLeader">True if this manager has made the list as the leader. The weights then show who is reachable.</param>
+    /// <param name="isFromLeader">
+    /// True if this manager built the list as the leader, in which case the weights reflect reachability.
+    /// </param>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers, bool isFromLeader = false)
     {
         _managers = managers;
@@ -174,8 +177,8 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     }
 
     /// <summary>Processes the result of a write.</summary>
-    /// <param name="write">The number of the write.</param>
-    /// <param name="error">The error. Null after success.</param>
+    /// <param name="write">The write's sequence number.</param>
+    /// <param name="error">The error, or null on success.</param>
     public void OnPosted(long write, SwarmException? error, DateTimeOffset now)
     {
         _liveness?.OnPosted(write, error, _view, now);
@@ -183,10 +186,10 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         _secrets.OnPosted(write, now);
     }
 
-    /// <summary>Processes the response of a secret driver.</summary>
-    /// <param name="request">The number of the request.</param>
-    /// <param name="data">The data of the secret. Empty after an error.</param>
-    /// <param name="error">The error. Null after success.</param>
+    /// <summary>Processes a secret driver's response.</summary>
+    /// <param name="request">The request number.</param>
+    /// <param name="data">The secret value, or empty on failure.</param>
+    /// <param name="error">The error, or null on success.</param>
     public void OnSecret(long request, ByteString data, string? error, DateTimeOffset now)
     {
         if (_secrets.OnResponse(request, data, error, _view, now) is { } task)
@@ -196,20 +199,20 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         }
     }
 
-    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    /// <summary>Called when a write completes, allowing the stream to send its next message.</summary>
     public void OnDrained(long stream, DateTimeOffset now)
     {
         _sessions.OnDrained(stream, _view);
         _assignments.OnDrained(stream, _view, now);
     }
 
-    /// <summary>Opens the session stream of a node.</summary>
-    /// <param name="stream">The number of the stream.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="sessionId">The session to continue. Empty for a new session.</param>
-    /// <param name="description">The description of the node, or null.</param>
-    /// <param name="addr">The address of the caller.</param>
-    /// <param name="mayBeBehind">True if the first message must wait for <see cref="OnDrained"/>, because the state can be outdated.</param>
+    /// <summary>Opens a node's session stream.</summary>
+    /// <param name="stream">The stream number.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="sessionId">The session to resume, or an empty string to start a new one.</param>
+    /// <param name="description">The node description, if any.</param>
+    /// <param name="addr">The caller's address.</param>
+    /// <param name="mayBeBehind">True to hold the first message until <see cref="OnDrained"/> because local state may be stale.</param>
     public void OpenSession(
         long stream,
         string nodeId,
@@ -262,10 +265,10 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         _sessions.Refresh(nodeId, _view);
     }
 
-    /// <summary>Opens the assignments stream of a node.</summary>
-    /// <param name="stream">The number of the stream.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="sessionId">The session of the node.</param>
+    /// <summary>Opens a node's assignment stream.</summary>
+    /// <param name="stream">The stream number.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="sessionId">The node's session ID.</param>
     public void OpenAssignments(long stream, string nodeId, string sessionId, DateTimeOffset now)
     {
         try
@@ -279,7 +282,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         }
     }
 
-    /// <summary>A stream ended.</summary>
+    /// <summary>Called when a stream closes.</summary>
     public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         _assignments.OnStreamClosed(stream);
@@ -292,19 +295,19 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
                 _heartbeats.OnConnected(session.NodeId, now);
             }
 
-            // The session stays valid until a heartbeat is missing, so the node can open a new stream for it.
-            // A node closes its connection itself if it gets no response, for example because this manager was paused.
+            // The session can be resumed until its heartbeat times out. A closed stream need not mean the node exited: nodes also
+            // disconnect when they get no response, such as while this manager is suspended.
             session.MayHaveEnded = session.NodeId != _managerNodeId && !session.HasLateHeartbeat(now);
             Report(session, now);
         }
     }
 
-    /// <summary>Processes a heartbeat of a node.</summary>
-    /// <returns>The time until the next heartbeat. It varies, so that nodes do not send heartbeats at the same time.</returns>
-    /// <exception cref="SwarmException">The node is not registered, or the session id is wrong.</exception>
+    /// <summary>Processes a node's heartbeat.</summary>
+    /// <returns>The delay until the next heartbeat, jittered so that nodes do not all send at the same time.</returns>
+    /// <exception cref="SwarmException">The node is not registered, or the session ID is invalid.</exception>
     public TimeSpan OnHeartbeat(string nodeId, string sessionId, DateTimeOffset now)
     {
-        // A node that restarts can send one more heartbeat. It must not shorten the time for the restart.
+        // A restarting node may send one last heartbeat, which must not shorten its restart timeout.
         NodeSession session = CheckSession(nodeId, sessionId);
         TimeSpan period = _heartbeats.OnHeartbeat(nodeId, session is { IsConnected: true, IsRestarting: false }, now);
         session.ExpectHeartbeat(period, now);
@@ -319,13 +322,13 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     }
 
     /// <summary>
-    /// Processes the announcement that a node will shut down. Its tasks are replaced on other nodes, and it receives no new tasks. This
-    /// ends when the node registers a new session.
+    /// Handles a node's shutdown announcement. Its tasks are rescheduled elsewhere, and it receives no new ones until it registers a new
+    /// session.
     /// </summary>
-    /// <param name="request">The number of the call. The response follows after the new status was written.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="sessionId">The session of the node.</param>
-    /// <exception cref="SwarmException">The node is not registered, or the session id is wrong.</exception>
+    /// <param name="request">The request number. The response is sent once the new status has been written.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="sessionId">The node's session ID.</param>
+    /// <exception cref="SwarmException">The node is not registered, or the session ID is invalid.</exception>
     public void OnNodeShutdown(long request, string nodeId, string sessionId, DateTimeOffset now)
     {
         NodeSession session = CheckSession(nodeId, sessionId);
@@ -335,13 +338,13 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     }
 
     /// <summary>
-    /// Processes the announcement that a node will restart. It receives no new tasks, but keeps its tasks, and has more time to return.
-    /// This ends when the node connects again.
+    /// Handles a node's restart announcement. The node keeps its tasks and gets extra time to return, but receives no new tasks until it
+    /// reconnects.
     /// </summary>
-    /// <param name="request">The number of the call. The response follows after the new status was written.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="sessionId">The session of the node.</param>
-    /// <exception cref="SwarmException">The node is not registered, or the session id is wrong.</exception>
+    /// <param name="request">The request number. The response is sent once the new status has been written.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="sessionId">The node's session ID.</param>
+    /// <exception cref="SwarmException">The node is not registered, or the session ID is invalid.</exception>
     public void OnNodeRestart(long request, string nodeId, string sessionId, DateTimeOffset now)
     {
         NodeSession session = CheckSession(nodeId, sessionId);
@@ -350,10 +353,10 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         Announce(request, session, now);
     }
 
-    /// <summary>Processes task statuses from a node. The response follows after all of them were written.</summary>
-    /// <param name="request">The number of the call.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="sessionId">The session of the node.</param>
+    /// <summary>Processes task statuses from a node and responds once they have all been written.</summary>
+    /// <param name="request">The request number.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="sessionId">The node's session ID.</param>
     /// <param name="updates">The task statuses.</param>
     public void OnStatuses(
         long request,
@@ -378,9 +381,9 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         }
     }
 
-    /// <summary>Returns the session of a node.</summary>
+    /// <summary>Validates and returns a node's session.</summary>
     /// <exception cref="SwarmException">
-    /// This manager serves no nodes, the node is not registered, or the session id is wrong.
+    /// This manager is not serving nodes, the node is not registered, or the session ID is invalid.
     /// </exception>
     public NodeSession CheckSession(string nodeId, string sessionId) => _isServing ? _sessions.Check(nodeId, sessionId) : throw NoLeader();
 
@@ -389,7 +392,8 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
 
     private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasEnded());
 
-    // The only node runs in this process, and no other node could take over its tasks. Its timer must restart when the exemption ends.
+    // In a single-node cluster, the node runs in this process and nothing could take over its tasks. Its heartbeat timer must be restarted
+    // when the exemption no longer applies.
     private bool IsExemptFromHeartbeats(string nodeId) =>
         nodeId == _managerNodeId
         && _view.Count<Node>() == 1
@@ -453,7 +457,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         }
     }
 
-    // When a lost node returns, the orchestrators first decide which of its tasks continue.
+    // When a lost node returns, wait for the orchestrators to decide which of its tasks keep running.
     private bool MustWaitForAssignments(string nodeId) => IsLost(_view.Get<Node>(nodeId)) || _sessions.NeedsPortForTasks(nodeId);
 
     private void RemoveNode(string nodeId, DateTimeOffset now)

@@ -6,118 +6,116 @@ namespace Swarm.Manager;
 /// <summary>Options for the dispatcher, which assigns tasks to nodes and receives their status.</summary>
 public sealed class DispatcherOptions
 {
-    /// <summary>The random variation of each heartbeat period, as a fraction of the period. Range: 0 to 0.5. Default: 0.1.</summary>
+    /// <summary>Gets or sets the jitter applied to each heartbeat period, as a fraction from 0 to 0.5. The default is 0.1.</summary>
     public double HeartbeatJitter { get; set; } = 0.1;
 
     /// <summary>
-    /// The number of heartbeat periods without a heartbeat after which a node is DOWN. Above 2,500 nodes, the period grows in proportion to
-    /// the number of nodes. Minimum: 2. Default: 3.
+    /// Gets or sets how many heartbeat periods a node can miss before it is marked DOWN. Above 2,500 nodes, the period scales with the node
+    /// count. Must be at least 2. The default is 3.
     /// </summary>
     public int HeartbeatGraceMultiplier { get; set; } = SwarmDefaults.HeartbeatGraceMultiplier;
 
     /// <summary>
-    /// The same number after a change of leader, because the nodes of the former leader must find another manager.
-    /// This extra time ends when nearly all nodes have connected:
-    /// at most 1 % of the nodes and one more node are missing. Then the missing nodes have the time of
-    /// <see cref="HeartbeatGraceMultiplier"/>, but at least two more periods. Minimum: <see cref="HeartbeatGraceMultiplier"/>. Default: 6.
+    /// Gets or sets how many heartbeat periods a node can miss after a leader change, while it looks for another manager. Once at most 1%
+    /// of the nodes plus one are missing, they revert to <see cref="HeartbeatGraceMultiplier"/>, with at least two more periods to connect.
+    /// Must be at least <see cref="HeartbeatGraceMultiplier"/>. The default is 6.
     /// </summary>
     public int NewLeaderGraceMultiplier { get; set; } = 6;
 
     /// <summary>
-    /// How long a node that announced a restart can be away before it is DOWN. If the time of the missing heartbeats is longer, that time
-    /// applies. Minimum: 0. Default: 1 minute.
+    /// Gets or sets how long a node that announced a restart has to reconnect before it is marked DOWN. The heartbeat timeout applies
+    /// instead if it is longer. Must not be negative. The default is 1 minute.
     /// </summary>
     public TimeSpan RestartTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The maximum number of sessions that one node can open within <see cref="RegistrationWindow"/>. Minimum: 1. Default: 3.
+    /// Gets or sets how many sessions a node can open within <see cref="RegistrationWindow"/>. Must be at least 1. The default is 3.
     /// </summary>
     public int MaxRegistrations { get; set; } = 3;
 
-    /// <summary>The time window of <see cref="MaxRegistrations"/>. Must be greater than zero. Default: 8 s.</summary>
+    /// <summary>Gets or sets the time window for <see cref="MaxRegistrations"/>. Must be positive. The default is 8 seconds.</summary>
     public TimeSpan RegistrationWindow { get; set; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>
-    /// The minimum time between two assignment messages to one node. A change is sent immediately if the last message is older.
-    /// </summary>
+    /// <summary>The minimum interval between assignment messages to a node. Once it has elapsed, changes are sent immediately.</summary>
     internal static readonly TimeSpan AssignmentBatchDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The number of changes that are sent without waiting for the 100 ms between two messages. Minimum: 1. Default: 100.
+    /// Gets or sets how many pending changes trigger a message without waiting for the 100 ms batch delay. Must be at least 1. The default
+    /// is 100.
     /// </summary>
     public int AssignmentBatchChanges { get; set; } = 100;
 
     /// <summary>
-    /// How many assignment messages this manager sends in each second while it is overloaded, to all its nodes together. Otherwise the rate
-    /// grows up to 16 times this number. 50 changes count as one more message. After a quiet time, the messages of two seconds are sent at once.
-    /// The changes of waiting nodes are combined, so a large deployment needs fewer messages, and delays heartbeats less. The default was
-    /// measured with two CPUs. Minimum: 1. Default: 1,000.
+    /// Gets or sets how many assignment messages per second this manager sends across all its nodes when overloaded. Otherwise, the rate
+    /// can grow to 16 times this value. Must be at least 1. The default is 1,000, based on measurements with two CPUs.
+    /// <para>Every 50 changes count as an extra message, and a two-second burst is allowed after an idle period. Throttled changes are
+    /// coalesced, which reduces message volume and heartbeat delays during large deployments.</para>
     /// </summary>
     public int AssignmentMessagesPerSecond { get; set; } = 1_000;
 
     /// <summary>
-    /// The maximum size of an assignment message in bytes. Range: 64 KiB to 4 MiB. Default: 3 MiB. The first message to a node can be
-    /// larger, because it must contain all tasks of the node. Agents accept larger messages. Servers must allow them with
+    /// Gets or sets the maximum assignment message size in bytes, from 64 KiB to 4 MiB. The default is 3 MiB. A node's first message may be
+    /// larger because it must list all of the node's tasks. Agents accept such messages, but the server must allow them through
     /// <c>RpcServerOptions.MaxSendSize</c>.
     /// </summary>
     public int AssignmentMessageBytes { get; set; } = 3 * 1024 * 1024;
 
-    /// <summary>The maximum time that a task status waits for more statuses while another write is in progress.</summary>
+    /// <summary>How long a task status can be held for batching while another write is in progress.</summary>
     internal static readonly TimeSpan StatusBatchDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The maximum number of task statuses that wait to be written. More statuses are rejected with
-    /// <see cref="SwarmErrorCode.Unavailable"/>. A rejection costs more than a write, because the node repeats its report. Minimum: 1.
-    /// Default: 200,000. Statuses are also rejected while the waiting ones have more than 512 MiB, together with their tasks.
+    /// Gets or sets how many task statuses can be queued for writing. Statuses are rejected with <see cref="SwarmErrorCode.Unavailable"/>
+    /// beyond this limit, or while the queued statuses and their tasks exceed 512 MiB. A rejection costs more than a write because the node
+    /// retries. Must be at least 1. The default is 200,000.
     /// </summary>
     public int MaxStatusQueue { get; set; } = 200_000;
 
-    /// <summary>The maximum number of objects in one write. Minimum: 1. Default: 500.</summary>
+    /// <summary>Gets or sets the maximum number of objects per write. Must be at least 1. The default is 500.</summary>
     public int MaxWriteItems { get; set; } = 500;
 
     /// <summary>The maximum size of the objects in one write, in bytes.</summary>
     internal const int MaxWriteBytes = 512 * 1024;
 
-    /// <summary>The maximum number of task status writes in flight. Minimum: 1. Default: 32.</summary>
+    /// <summary>Gets or sets the maximum number of task status writes in flight. Must be at least 1. The default is 32.</summary>
     public int MaxWritesInFlight { get; set; } = 32;
 
     /// <summary>
-    /// If a node status cannot be written, the manager tries again every second until it is stored. This is the number of retries together
-    /// with the statuses of other nodes. Later retries write the status alone, so that it cannot block the other nodes. Minimum: 0.
-    /// Default: 10.
+    /// Gets or sets how many times a failed node status write is retried as part of a batch. After that, it is retried alone so that it
+    /// cannot block other nodes. Retries run every second until the write succeeds. Must not be negative. The default is 10.
     /// </summary>
     public int NodeWriteRetries { get; set; } = 10;
 
     /// <summary>
-    /// How long a new Docker Engine waits for the network keys and its tasks. In this time, the managers open the port for the introduction
-    /// of workers, or close it on the machine of the engine (<see cref="WorkerIntroductionOptions"/>).
+    /// How long network keys and tasks are withheld from a new Docker Engine, giving the managers time to open the worker introduction port
+    /// or release it on the engine's machine (see <see cref="WorkerIntroductionOptions"/>).
     /// </summary>
     internal static readonly TimeSpan GossipPortDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Provides the data of secrets that have a driver. All managers need it, because each of them serves nodes. Default: null.
-    /// Then tasks with such secrets are rejected. A node of Swarm.Hosting sets it.
+    /// Gets or sets the provider for driver-backed secrets. Every manager needs one, since they all serve nodes. If it is null (the
+    /// default), tasks that use such secrets are rejected. Swarm.Hosting sets it automatically.
     /// </summary>
     public ISecretDriver? SecretDriver { get; set; }
 
-    /// <summary>The maximum time for one response of <see cref="SecretDriver"/>.</summary>
+    /// <summary>The timeout for a <see cref="SecretDriver"/> request.</summary>
     internal static readonly TimeSpan SecretTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The maximum number of requests to <see cref="SecretDriver"/> in flight. More requests wait. Minimum: 1. Default: 16.
+    /// Gets or sets the maximum number of concurrent <see cref="SecretDriver"/> requests. Additional requests are queued. Must be at least
+    /// 1. The default is 16.
     /// </summary>
     public int MaxSecretRequests { get; set; } = 16;
 
     /// <summary>
-    /// The delay before a new request for a task that runs or may run, after <see cref="SecretDriver"/> failed. Must be greater than zero.
-    /// Default: 10 s.
+    /// Gets or sets the delay before retrying a failed <see cref="SecretDriver"/> request for a task that may already be running. Must be
+    /// positive. The default is 10 seconds.
     /// </summary>
     public TimeSpan SecretRetryDelay { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time after which the tasks of a DOWN node become ORPHANED.</summary>
+    /// <summary>How long a node can be DOWN before its tasks are marked ORPHANED.</summary>
     internal static readonly TimeSpan OrphanDelay = TimeSpan.FromHours(24);
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {

@@ -5,13 +5,13 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>Collects the outputs of all state machines of the dispatcher, in order. Not thread-safe.</summary>
+/// <summary>Collects the outputs of the dispatcher's state machines, in order. This type is not thread-safe.</summary>
 internal sealed class DispatcherOutputs : MachineOutputs
 {
     private long _lastWrite;
 
-    /// <summary>Adds a write to the store.</summary>
-    /// <returns>The number of the write. Its result has the same number.</returns>
+    /// <summary>Queues a store write.</summary>
+    /// <returns>A sequence number that correlates the write with its result.</returns>
     public long Post(DispatcherCommand command)
     {
         Add(new DispatcherOutput.Post(++_lastWrite, command));
@@ -19,27 +19,27 @@ internal sealed class DispatcherOutputs : MachineOutputs
     }
 }
 
-/// <summary>An output of <see cref="DispatcherMachine"/>. <see cref="DispatcherService"/> executes it.</summary>
+/// <summary>An action requested by <see cref="DispatcherMachine"/> and executed by <see cref="DispatcherService"/>.</summary>
 internal abstract record DispatcherOutput : MachineOutput
 {
-    /// <summary>Submit a write to the store, then report the result. Keep the order of the writes.</summary>
+    /// <summary>Submits a store write and reports the result. Writes must be submitted in order.</summary>
     public sealed record Post(long Id, DispatcherCommand Command) : DispatcherOutput;
 
-    /// <summary>Check whether the process of the former leader has ended, and report it if so.</summary>
+    /// <summary>Checks whether the former leader's process has exited, and reports it if so.</summary>
     public sealed record CheckFormerLeader : DispatcherOutput;
 
-    /// <summary>Check whether the process of a follower has ended. If so, report this with the nodes that it served.</summary>
+    /// <summary>Checks whether a follower's process has exited and, if so, reports the nodes it was serving.</summary>
     public sealed record CheckManager(string ManagerId, IReadOnlyList<string> NodeIds) : DispatcherOutput;
 
-    /// <summary>Send changes of sessions to the leader, then report the response.</summary>
+    /// <summary>Sends session changes to the leader and reports the response.</summary>
     public sealed record Report(ServedNodeChanges Changes) : DispatcherOutput;
 
-    /// <summary>Call <see cref="DispatcherMachine.ExpectLeader"/> with the current time.</summary>
+    /// <summary>Calls <see cref="DispatcherMachine.ExpectLeader"/> with the current time.</summary>
     public sealed record ExpectLeader : DispatcherOutput;
 
-    /// <summary>Close the link to the leader, and open a new one.</summary>
+    /// <summary>Closes the link to the leader and opens a new one.</summary>
     public sealed record CloseLink : DispatcherOutput;
 
-    /// <summary>Request the data of a secret for one task from its driver, then report the response.</summary>
+    /// <summary>Fetches a task's secret from its driver and reports the response.</summary>
     public sealed record RequestSecret(long Request, SecretSpec Secret, ClusterTask Task) : DispatcherOutput;
 }

@@ -35,16 +35,17 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     private long _lostNodes;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="options">Settings of the service. The constructor checks them.</param>
-    /// <param name="mailbox">Runs the work of the service.</param>
-    /// <param name="managerNodeId">The node id of this manager.</param>
-    /// <param name="advertiseAddress">The address at which other nodes reach this manager, as HOST:PORT. HOST becomes the address of the
-    /// agent on this machine.</param>
-    /// <param name="ids">Creates session ids.</param>
-    /// <param name="seed">Seed for the variation of heartbeat periods.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
-    /// <exception cref="ArgumentException">A setting is out of range.</exception>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="options">The dispatcher options.</param>
+    /// <param name="mailbox">The mailbox that runs the state machine.</param>
+    /// <param name="managerNodeId">This manager's node ID.</param>
+    /// <param name="advertiseAddress">
+    /// This manager's advertised address, as HOST:PORT. HOST is also used as the local agent's address.
+    /// </param>
+    /// <param name="ids">Generates session IDs.</param>
+    /// <param name="seed">The seed for heartbeat jitter.</param>
+    /// <param name="logger">An optional logger for errors.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public DispatcherService(
         StoreWriter writer,
         DispatcherOptions options,
@@ -69,8 +70,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     /// <summary>Gets the number of connected and lost nodes.</summary>
     public DispatcherStatistics Statistics => new(Volatile.Read(ref _connectedNodes), Volatile.Read(ref _lostNodes));
 
-    /// <summary>Lets this manager serve nodes while another manager of the group is the leader. Call it before the start.</summary>
-    /// <returns>The service for the reports of the other managers.</returns>
+    /// <summary>Enables this manager to serve nodes as a follower. Call this before starting the service.</summary>
+    /// <returns>The service that receives reports from other managers.</returns>
     public ServerServiceDefinition UseGroup(IOtherManagers group)
     {
         _group = group;
@@ -80,7 +81,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         return ServedNodes.BindService(new ServedNodesService(_writer, _runner, _machine, _managerNodeId));
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start()
     {
         _runner.Start();
@@ -92,8 +93,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     }
 
     /// <summary>Sets the managers that nodes can connect to.</summary>
-    /// <param name="managers">The managers, with their node ids and addresses.</param>
-    /// <param name="isFromLeader">True if this manager has made the list as the leader.</param>
+    /// <param name="managers">The managers, with their node IDs and addresses.</param>
+    /// <param name="isFromLeader">True if this manager built the list as the leader.</param>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers, bool isFromLeader = false)
     {
         _managers = managers;
@@ -112,7 +113,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             ? null
             : KnownCertificates.AddSession(request.Description, caller.CertificateDigest);
 
-        // Only the latest state can reject a node, or end its session.
+        // Catch up first, so that a node is never rejected or disconnected based on stale state.
         NodeStatus? known = _writer.Committed.Get<Node>(caller.NodeId)?.Status;
         if (_link is not null && known?.State != NodeStatus.Types.State.Ready && known.GetReason() != StatusReason.NodeReconnecting)
         {
@@ -167,7 +168,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         );
     }
 
-    /// <summary>Processes the announcement that a node will shut down or restart.</summary>
+    /// <summary>Handles a node's shutdown or restart announcement.</summary>
     internal Task<AnnounceResponse> AnnounceAsync(AnnounceRequest request, bool restarts, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -189,9 +190,9 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         return call;
     }
 
-    /// <summary>Checks the session of a node, for services that depend on it.</summary>
+    /// <summary>Validates a node's session on behalf of other services.</summary>
     /// <exception cref="SwarmException">
-    /// This manager serves no nodes, the node is not registered, or the session id is wrong.
+    /// This manager is not serving nodes, the node is not registered, or the session ID is invalid.
     /// </exception>
     internal Task CheckSessionAsync(string nodeId, string sessionId) =>
         _runner.Mailbox.InvokeAsync(() => _runner.Step(_ => _machine.CheckSession(nodeId, sessionId)));
@@ -217,12 +218,12 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    // Passes a call to the state machine, which responds after the requested data was written.
+    // Passes a call to the state machine, which responds once the data has been written.
     private Task<T> CallCoreAsync<T>(Action<long, DateTimeOffset> call, CancellationToken cancellationToken)
         where T : class, new() =>
         _runner.Mailbox.RunAsync(() => _runner.WaitForResponseAsync<T>(_runner.NextNumber(), call, cancellationToken));
 
-    // The agent of a manager connects to the manager on its own machine, often with a loopback address. Others cannot reach the node there.
+    // A manager's agent often connects over loopback, which other nodes cannot reach, so substitute the advertised address.
     private string GetAddress(ICallerIdentity caller)
     {
         if (caller.RemoteAddress.Length == 0)
@@ -259,7 +260,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         Volatile.Write(ref _lostNodes, _machine.LostNodes);
     }
 
-    // The method returns void, because no caller waits for it. It continues in the mailbox and reports every result.
+    // Nothing awaits this task, so every outcome must be reported to the state machine.
     private async Task RequestSecretAsync(DispatcherOutput.RequestSecret request)
     {
         ByteString data = ByteString.Empty;
@@ -281,15 +282,15 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }
         catch (Exception e)
         {
-            // The code of the driver failed. Only tasks that need this secret are affected.
+            // A driver failure affects only the tasks that need this secret.
             error = e.Message.ReplaceLineEndings(" ");
         }
 
         _runner.Step(now => _machine.OnSecret(request.Request, data, error, now));
     }
 
-    // A node stops all tasks that are missing from its assignments. So this manager must first know all that the node's last manager knew.
-    // The leader is notified of the connection earlier, because it waits only one second for a node.
+    // A node stops any task missing from its assignments, so this manager must first be as up to date as the node's previous one. The
+    // leader is told about the connection beforehand because it waits only one second for the node.
     private async Task CatchUpAsync(long stream, CancellationToken cancellationToken)
     {
         try
@@ -303,7 +304,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }
         catch (OperationCanceledException)
         {
-            // The call has ended.
+            // The call was canceled.
         }
     }
 
@@ -361,8 +362,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     }
 }
 
-/// <summary>The gRPC service with which nodes announce their shutdown or restart to the dispatcher. Thread-safe.</summary>
-/// <param name="dispatcher">The dispatcher, which knows the sessions of the nodes.</param>
+/// <summary>The gRPC service that nodes call to announce a shutdown or restart. This type is thread-safe.</summary>
+/// <param name="dispatcher">The dispatcher that owns the node sessions.</param>
 internal sealed class NodeShutdownService(DispatcherService dispatcher) : Departure.DepartureBase
 {
     public override Task<AnnounceResponse> Announce(AnnounceRequest request, ServerCallContext context) =>

@@ -14,10 +14,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Numbers about the nodes of a cluster, from the view of one manager.</summary>
-/// <param name="ConnectedNodes">The number of nodes that have an open session with this manager now.</param>
+/// <summary>Node statistics as seen by one manager.</summary>
+/// <param name="ConnectedNodes">The number of nodes that currently have a session open with this manager.</param>
 /// <param name="LostNodes">
-/// How often a node became DOWN since the start of this manager, because its heartbeats were missing. An announced shutdown does not count.
+/// How many times a node has been marked DOWN for missed heartbeats since this manager started. Announced shutdowns are not counted.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes);

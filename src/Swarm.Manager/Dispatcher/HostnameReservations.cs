@@ -7,22 +7,20 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Decides which node has a host name, if several nodes report the same name (<see cref="NodeHostnames"/>): the first node.
-/// </summary>
+/// <summary>Resolves host name conflicts in favor of the first node to report the name (see <see cref="NodeHostnames"/>).</summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item>A machine that was installed again joins as a new node. It gets the name of its former node when that node is DOWN or removed.</item>
-/// <item>A node that changes its name gets only a name that no other node has, also no node that is DOWN.</item>
-/// <item>Nodes that got the same name from a SwarmKit leader keep it. Otherwise their tasks would end.</item>
+/// <item>A reinstalled machine joins as a new node and takes over the name once its former node is DOWN or removed.</item>
+/// <item>A renamed node cannot take a name held by another node, even one that is DOWN.</item>
+/// <item>Nodes that were given duplicate names by a SwarmKit leader keep them, since their tasks would otherwise be stopped.</item>
 /// </list>
 /// </remarks>
 internal static class HostnameReservations
 {
-    // Follows the id of the owner in the label, if the node had another name before.
+    // Appended to the owner ID in the label if the node previously had a different name.
     private const string Renamed = " renamed";
 
-    /// <summary>Adds the owner of the host name to the description that a node sent, and removes what the node itself says about the owner.</summary>
+    /// <summary>Records the host name's owner in a node's description, replacing any value that the node supplied.</summary>
     public static NodeDescription Complete(IStoreReader state, Node stored, NodeDescription next)
     {
         string owner = FindOwner(state, stored, next.Hostname);
@@ -34,7 +32,8 @@ internal static class HostnameReservations
         NodeDescription completed = next.Clone();
         if (completed.Engine is null)
         {
-            // All nodes of this project and of Docker describe an engine. To the scheduler, an engine without plugins is not the same as none.
+            // There is no engine to label, which never happens with native or Docker nodes. Clear the name rather than add one, because the
+            // scheduler treats an engine without plugins differently from no engine.
             completed.Hostname = "";
             return completed;
         }
@@ -49,10 +48,10 @@ internal static class HostnameReservations
     }
 
     /// <summary>
-    /// Decides again about the nodes that report the host name of a node. Call this after that node went DOWN, was renamed or was removed. A
-    /// machine that joined with the name gets it before a node that changed its name.
+    /// Reassigns a host name after its owner goes DOWN, is renamed or is removed. Nodes that joined with the name take priority over
+    /// renamed nodes.
     /// </summary>
-    /// <param name="nodeId">The id of the node that had the name.</param>
+    /// <param name="nodeId">The previous owner's node ID.</param>
     public static void Release(IStoreTransaction tx, string nodeId)
     {
         Node[] candidates = tx.NodesWithHostnameOf(nodeId)

@@ -5,23 +5,23 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// What the dispatcher must know about the other managers. A manager that only does not respond has not ended. Thread-safe.
+/// Gives the dispatcher information about the other managers. A manager that is merely unresponsive does not count as exited. Thread-safe.
 /// </summary>
 internal interface IOtherManagers
 {
     /// <summary>Gets the route to the leader.</summary>
     ILeaderRoutes Leaders { get; }
 
-    /// <summary>Returns the state, with all changes that any manager acknowledged before the call.</summary>
+    /// <summary>Returns a view that includes every change acknowledged by any manager before the call.</summary>
     Task<StoreView> ReadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Checks whether the process of the last other leader has ended.</summary>
-    /// <returns>The id of its node if it has ended, otherwise null.</returns>
+    /// <summary>Checks whether the previous leader's process has exited.</summary>
+    /// <returns>The previous leader's node ID if it has exited; otherwise, null.</returns>
     Task<string?> FindEndedLeaderAsync();
 
-    /// <summary>Checks whether the process of another manager has ended.</summary>
+    /// <summary>Checks whether another manager's process has exited.</summary>
     Task<bool> HasEndedAsync(string nodeId);
 
-    /// <summary>Checks whether the processes of so many managers have ended that the others have no quorum.</summary>
+    /// <summary>Checks whether enough manager processes have exited to break quorum.</summary>
     Task<bool> HasLostQuorumAsync();
 }

@@ -8,12 +8,11 @@ using Update = Swarm.Api.UpdateTaskStatusRequest.Types.TaskStatusUpdate;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Writes the task statuses that nodes report. The first report is written immediately. While a write is in flight, more reports are
-/// collected for a short time and written together. The response to a report follows after all its statuses are written. Deterministic
-/// state machine without clock or I/O. Not thread-safe.
+/// Writes task statuses reported by nodes. The first report is written immediately, and reports that arrive during a write are briefly held
+/// for batching. A report is acknowledged once all its statuses are written. Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="managerNodeId">The node id of this manager. Written task statuses contain it.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="managerNodeId">This manager's node ID, recorded in the task statuses it writes.</param>
 /// <param name="outputs">Receives the writes and the responses.</param>
 internal sealed class TaskStatusReports(DispatcherOptions options, string managerNodeId, DispatcherOutputs outputs)
 {
@@ -26,14 +25,14 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
     private DateTimeOffset _oldest;
     private long _waitingBytes;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
-    /// <summary>Processes a report of a node.</summary>
-    /// <param name="request">The number of the call.</param>
+    /// <summary>Validates and queues a node's report.</summary>
+    /// <param name="request">The request ID.</param>
     /// <param name="updates">The task statuses.</param>
     /// <param name="view">The latest state.</param>
-    /// <exception cref="SwarmException">The report is invalid, or too many statuses wait. Nothing is written.</exception>
+    /// <exception cref="SwarmException">The report is invalid or the queue is full. Nothing is written.</exception>
     public void Add(long request, string nodeId, IReadOnlyList<Update> updates, IStoreReader view, DateTimeOffset now)
     {
         List<StatusWrite> writes = Check(request, nodeId, updates, view);
@@ -54,9 +53,9 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
         PostNext(now);
     }
 
-    /// <summary>Processes the result of a write. Ignores results of other writes.</summary>
-    /// <param name="write">The number of the write.</param>
-    /// <param name="error">The error. Null after success.</param>
+    /// <summary>Handles a completed status write. Unrelated writes are ignored.</summary>
+    /// <param name="write">The write ID.</param>
+    /// <param name="error">The error, or null on success.</param>
     public void OnPosted(long write, SwarmException? error, DateTimeOffset now)
     {
         if (!_inFlight.Remove(write, out IReadOnlyList<StatusWrite>? statuses))
@@ -92,7 +91,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
         }
     }
 
-    /// <summary>Responds to all reports with an error. The results of the writes in flight are then ignored.</summary>
+    /// <summary>Fails all pending reports. Results of in-flight writes will be ignored.</summary>
     public void Clear(SwarmException error)
     {
         foreach (long request in _requests.Keys)

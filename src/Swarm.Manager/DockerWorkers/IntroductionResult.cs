@@ -7,16 +7,16 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The decision about a connection to the gossip port of a manager.</summary>
+/// <summary>Specifies how to handle a connection to a manager's gossip port.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum IntroductionResult
 {
-    /// <summary>Forward the connection, and report its end with <see cref="WorkerIntroduction.Close"/>.</summary>
+    /// <summary>Forward the connection, and call <see cref="WorkerIntroduction.Close"/> when it closes.</summary>
     Accepted,
 
-    /// <summary>No known worker has this address. A new worker may become known soon.</summary>
+    /// <summary>The address matches no known worker, but may belong to one that just joined.</summary>
     Unknown,
 
-    /// <summary>Too many connections are open. Reset this connection: the worker tries again.</summary>
+    /// <summary>Too many connections are open. Reset this one, and the worker will retry.</summary>
     TooManyConnections,
 }

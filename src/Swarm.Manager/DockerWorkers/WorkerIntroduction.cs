@@ -8,27 +8,27 @@ using Swarm.Store;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// Decides which Docker Engines a manager introduces to each other, and when it must leave the port to an engine on its own machine.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// Decides which Docker Engines a manager introduces to each other, and when it must release the gossip port to a local engine.
+/// Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Only workers of the cluster are forwarded, and only to other workers. If there is no other worker, the caller is forwarded to itself: its
-/// attempt then succeeds, and it does not log errors every minute.
+/// Connections are forwarded only between the cluster's workers. A lone worker is forwarded to itself so that its attempt succeeds instead
+/// of logging an error every minute.
 /// </remarks>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="seed">Seed for the random order of the workers.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="seed">The seed for choosing workers at random.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
 {
-    /// <summary>The maximum number of other workers for one connection.</summary>
+    /// <summary>The maximum number of peers to try per connection.</summary>
     private const int MaxCandidates = 3;
 
     private readonly SeededRandom _random = new(seed);
 
-    // Node → its address.
+    // Keyed by node ID.
     private readonly Dictionary<string, IPAddress> _workers = new(StringComparer.Ordinal);
 
-    // Each address once. The dictionary has its position in the list, and its number of workers.
+    // The distinct addresses. _uses maps each to its index in this list and its worker count.
     private readonly List<IPAddress> _addresses = [];
     private readonly Dictionary<IPAddress, (int Position, int Workers)> _uses = [];
     private readonly Dictionary<IPAddress, int> _connections = [];
@@ -40,16 +40,16 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
     public bool HasWorkers => _workers.Count > 0;
 
     /// <summary>
-    /// Gets whether the manager must listen. False if there are no workers to introduce, or if a worker on the same machine needs the port.
-    /// That worker then introduces the others itself.
+    /// Gets whether the manager should listen on the gossip port. Returns false if there are no workers, or if a local worker needs the
+    /// port and will handle introductions itself.
     /// </summary>
     public bool MustListen => HasWorkers && _loopbackWorkers == 0 && !_own.Any(_uses.ContainsKey);
 
     /// <summary>Sets the addresses of the manager's machine.</summary>
-    /// <param name="addresses">All addresses. Loopback addresses are always included.</param>
+    /// <param name="addresses">The local addresses. Loopback addresses are always treated as local.</param>
     public void SetOwnAddresses(IEnumerable<IPAddress> addresses) => _own = [.. addresses];
 
-    /// <summary>Processes the complete state.</summary>
+    /// <summary>Rebuilds the worker list from the full set of nodes.</summary>
     public void Reset(IEnumerable<Node> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -63,7 +63,7 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
         }
     }
 
-    /// <summary>Processes a committed change. Ignores changes of other objects than nodes.</summary>
+    /// <summary>Applies a committed node change. Other object types are ignored.</summary>
     public void OnChanged(in StoreChange change)
     {
         if (change.New is Node node)
@@ -76,8 +76,8 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
         }
     }
 
-    /// <summary>Decides about a new connection.</summary>
-    /// <param name="caller">The address of the caller.</param>
+    /// <summary>Decides whether to accept a new connection.</summary>
+    /// <param name="caller">The caller's address.</param>
     /// <param name="candidates">The addresses to forward the connection to, best first. Empty unless the connection is accepted.</param>
     /// <returns>The decision.</returns>
     public IntroductionResult Open(IPAddress caller, out IReadOnlyList<IPAddress> candidates)
@@ -101,7 +101,7 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
         return IntroductionResult.Accepted;
     }
 
-    /// <summary>Processes the end of an accepted connection.</summary>
+    /// <summary>Records that an accepted connection has closed.</summary>
     public void Close(IPAddress caller)
     {
         ArgumentNullException.ThrowIfNull(caller);
@@ -152,7 +152,7 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
         _uses[address] = (position, workers - 1);
         if (workers == 1)
         {
-            // The last address takes the free position.
+            // Move the last address into the vacated slot.
             IPAddress last = _addresses[position] = _addresses[^1];
             _uses[last] = (position, _uses[last].Workers);
             _addresses.RemoveAt(_addresses.Count - 1);

@@ -4,50 +4,52 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Options for the introduction of Docker Engines to each other. An engine looks for other engines only at the addresses of the managers. So
-/// each manager forwards these connections to another engine, which answers. The content is encrypted, and the manager does not read it.
+/// Options for helping Docker Engines discover each other. An engine looks for peers only at manager addresses, so each manager forwards
+/// those connections to another engine. The traffic is encrypted, and the manager does not inspect it.
 /// </summary>
 public sealed class WorkerIntroductionOptions
 {
     /// <summary>
-    /// Whether this manager introduces workers. It never does if it listens only on a loopback address, or if the cluster has no Docker
-    /// Engines as workers. Default: true.
+    /// Gets or sets whether this manager introduces workers to each other. Has no effect if it listens only on loopback or the cluster has
+    /// no Docker Engine workers. The default is true.
     /// </summary>
     public bool IsEnabled { get; set; } = true;
 
     /// <summary>
-    /// The TCP port on which the manager listens, and to which it forwards. Docker Engines always use port 7946. Range: 1 to 65,535.
-    /// Default: 7946.
+    /// Gets or sets the TCP port to listen on and forward to, from 1 to 65,535. The default is 7946, which Docker Engines always use.
     /// </summary>
     public int Port { get; set; } = DockerWorkers.GossipPort;
 
-    /// <summary>The maximum number of connections at the same time. More connections are reset. Minimum: 1. Default: 64.</summary>
+    /// <summary>
+    /// Gets or sets the maximum number of concurrent connections. Excess connections are reset. Must be at least 1. The default is 64.
+    /// </summary>
     public int MaxConnections { get; set; } = 64;
 
-    /// <summary>The maximum number of connections of one worker at the same time. Minimum: 1. Default: 4.</summary>
+    /// <summary>Gets or sets the maximum number of concurrent connections per worker. Must be at least 1. The default is 4.</summary>
     public int MaxConnectionsPerWorker { get; set; } = 4;
 
     /// <summary>
-    /// The maximum number of bytes in each direction of one connection. Docker Engines send at most 20 MiB. Minimum: 64 KiB. Default: 24 MiB.
+    /// Gets or sets the byte limit for each direction of a connection. Docker Engines send at most 20 MiB. Must be at least 64 KiB. The
+    /// default is 24 MiB.
     /// </summary>
     public long MaxBytes { get; set; } = 24 * 1024 * 1024;
 
     /// <summary>
-    /// How long a connection to another worker can take. Then the manager tries the next worker. The caller waits at most 10 s in total. Must
-    /// be greater than zero. Default: 1 s.
+    /// Gets or sets the timeout for connecting to a worker before trying the next. The calling engine waits at most 10 seconds in total.
+    /// Must be positive. The default is 1 second.
     /// </summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The maximum duration of one connection. Must be greater than zero. Default: 30 s.</summary>
+    /// <summary>Gets or sets the maximum connection lifetime. Must be positive. The default is 30 seconds.</summary>
     public TimeSpan MaxDuration { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// How long the manager keeps a connection from an unknown address. A new worker can connect before this manager has received its
-    /// description. Minimum: 0. Default: 3 s.
+    /// Gets or sets how long to hold a connection from an unknown address, since a new worker may connect before this manager receives its
+    /// description. Must not be negative. The default is 3 seconds.
     /// </summary>
     public TimeSpan UnknownWorkerTimeout { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {

@@ -13,16 +13,16 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Requests one certificate with ACME (RFC 8555) and the challenge HTTP-01. Not thread-safe.</summary>
+/// <summary>Orders a single certificate using ACME (RFC 8555) and the HTTP-01 challenge. Not thread-safe.</summary>
 /// <remarks>
-/// The response to a challenge is its token and the thumbprint of the account key. So gateways need only this thumbprint, and each of them
-/// can respond to each challenge.
+/// A challenge response is just the token plus the account key's thumbprint, so any gateway that has the thumbprint can answer any
+/// challenge.
 /// </remarks>
 internal sealed class AcmeClient : IDisposable
 {
     private const string RateLimitReason = "rate-limit";
 
-    /// <summary>The largest accepted difference between our clock and the clock of the authority.</summary>
+    /// <summary>The maximum allowed clock skew between this manager and the CA.</summary>
     public static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
 
     private const int MaxRejectedNonces = 40;
@@ -66,7 +66,7 @@ internal sealed class AcmeClient : IDisposable
         _http.DefaultRequestHeaders.UserAgent.ParseAdd("swarm-acme");
     }
 
-    /// <summary>Creates the private key of an account, in PEM.</summary>
+    /// <summary>Creates a PEM-encoded private key for an account.</summary>
     public static string CreateAccountKey()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -81,8 +81,10 @@ internal sealed class AcmeClient : IDisposable
         return Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(GetPublicKey(key).ToJsonString())));
     }
 
-    /// <summary>Requests a certificate with a new key. Creates the account if the authority does not know it.</summary>
-    /// <exception cref="OperationCanceledException">The caller has cancelled the request. All other errors are in the result.</exception>
+    /// <summary>Orders a certificate with a new key, registering the account with the CA if necessary.</summary>
+    /// <exception cref="OperationCanceledException">
+    /// The caller canceled the request. All other errors are returned in the result.
+    /// </exception>
     public static async Task<AcmeResult> OrderAsync(
         AcmeSettings settings,
         string accountKey,
@@ -139,7 +141,7 @@ internal sealed class AcmeClient : IDisposable
         };
     }
 
-    // The order of the members is part of the thumbprint.
+    // Member order affects the thumbprint.
     private static JsonObject GetPublicKey(ECDsa key)
     {
         ECPoint point = key.ExportParameters(includePrivateParameters: false).Q;
@@ -165,7 +167,7 @@ internal sealed class AcmeClient : IDisposable
         using var get = new HttpRequestMessage(HttpMethod.Get, _settings.Url);
         Response first = await SendAsync(get);
 
-        // With a wrong clock, each new certificate would seem to need a renewal. This would exhaust the limits of the authority.
+        // With a skewed clock, every new certificate would look due for renewal, exhausting the CA's rate limits.
         if (first.Date is { } date && (date - _time.GetUtcNow()).Duration() > MaxClockSkew)
         {
             throw Failure(
@@ -199,8 +201,8 @@ internal sealed class AcmeClient : IDisposable
             : throw Failure($"the authority has not issued the certificate: {Detail(order["error"])}");
     }
 
-    // Only the order shows whether the authority has accepted a request whose response is lost. A rejection can also hide a success: it can
-    // come from a proxy, or an earlier attempt has arrived late.
+    // If the response is lost, only the order status shows whether the CA accepted the request. Check it after a rejection too, since that
+    // may come from a proxy or from an earlier attempt that arrived late and succeeded.
     private async Task FinalizeAsync(string orderUrl, string url, string csr)
     {
         for (int attempt = 1; ; attempt++)
@@ -227,7 +229,7 @@ internal sealed class AcmeClient : IDisposable
         }
     }
 
-    // The certificate already counts for the limits of the authority. So a short failure must not discard it.
+    // The certificate already counts against the CA's rate limits, so don't lose it to a transient failure.
     private async Task<T> RepeatAsync<T>(Func<Task<T>> read)
     {
         var delay = new ExponentialBackoff(_time, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20));
@@ -254,7 +256,7 @@ internal sealed class AcmeClient : IDisposable
         Response account = await PostAsync(url, new JsonObject { ["termsOfServiceAgreed"] = true, ["contact"] = GetContacts() });
         _accountUrl = account.Location;
 
-        // For an existing account, the authority has ignored the contact.
+        // The CA ignores the contact if the account already exists.
         if (
             account.Status == HttpStatusCode.OK
             && _settings.Contact.Length > 0
@@ -310,7 +312,7 @@ internal sealed class AcmeClient : IDisposable
         }
     }
 
-    // A request without a payload only reads (RFC 8555, section 6.3).
+    // A null payload makes this a POST-as-GET (RFC 8555, section 6.3).
     private async Task<Response> PostAsync(string url, JsonObject? payload)
     {
         for (int rejected = 0; ; rejected++)
@@ -366,7 +368,7 @@ internal sealed class AcmeClient : IDisposable
         return new Response(response.StatusCode, body, headers.Location, headers.Date, isProblem ? JsonNode.Parse(body) : null);
     }
 
-    // A connection can fail without an error. Then enough time must remain to repeat the request.
+    // A connection can hang silently, so time out early enough to retry.
     private async Task<HttpResponseMessage> SendWithTimeoutAsync(HttpRequestMessage request)
     {
         using var limit = new CancellationTokenSource(ResponseTimeout, _time);
@@ -381,7 +383,7 @@ internal sealed class AcmeClient : IDisposable
         }
         catch (SocketException e)
         {
-            // HttpClient does not wrap the error of a new connection that is reset at once.
+            // HttpClient does not wrap the exception when a new connection is reset immediately.
             throw new HttpRequestException(HttpRequestError.ConnectionError, e.Message, e);
         }
     }

@@ -11,9 +11,9 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The result of a request for a certificate.</summary>
-/// <param name="Pem">The certificate, its chain and its private key. Empty after a failure.</param>
-/// <param name="Error">The reason for the failure, and what to do. Empty after a success.</param>
-/// <param name="RetryAfter">The time during which the authority accepts no further request. Zero if it named none.</param>
-/// <param name="IsRateLimit">True if the authority rejected the request because of a rate limit.</param>
+/// <summary>The result of a certificate order.</summary>
+/// <param name="Pem">The certificate, its chain and its private key, or empty on failure.</param>
+/// <param name="Error">The cause of the failure and how to fix it, or empty on success.</param>
+/// <param name="RetryAfter">How long the CA asked the client to wait before retrying, or zero if unspecified.</param>
+/// <param name="IsRateLimit">True if the CA rate-limited the request.</param>
 internal sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default, bool IsRateLimit = false);

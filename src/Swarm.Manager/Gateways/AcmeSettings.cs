@@ -6,21 +6,21 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The settings of the authority that issues the certificates of host names. They are labels of the cluster. Immutable.</summary>
-/// <param name="Url">The address of the authority's directory (RFC 8555, section 7.1.1).</param>
-/// <param name="Contact">The e-mail address of the account. Empty for none.</param>
-/// <param name="Root">The root certificates for TLS to the authority, in PEM. Empty for the roots of the operating system.</param>
+/// <summary>Settings for the ACME CA that issues host certificates, stored as cluster labels. Immutable.</summary>
+/// <param name="Url">The ACME directory URL (RFC 8555, section 7.1.1).</param>
+/// <param name="Contact">The account's email address, or empty for none.</param>
+/// <param name="Root">The PEM root certificates to trust when connecting to the CA, or empty to use the system trust store.</param>
 internal sealed record AcmeSettings(string Url, string Contact, string Root)
 {
-    /// <summary>The label with the URL of the ACME directory.</summary>
+    /// <summary>The label that holds the ACME directory URL.</summary>
     public const string UrlLabel = "swarm.acme.url";
     internal const string ContactLabel = "swarm.acme.contact";
     internal const string RootLabel = "swarm.acme.root";
 
-    /// <summary>The URL of the ACME directory of Let's Encrypt.</summary>
+    /// <summary>The Let's Encrypt directory URL.</summary>
     public const string LetsEncrypt = "https://acme-v02.api.letsencrypt.org/directory";
 
-    /// <summary>Reads the settings of a cluster.</summary>
+    /// <summary>Reads the settings from the cluster's labels.</summary>
     public static AcmeSettings Of(ClusterSpec? cluster) =>
         new(
             LabelValues.Find(cluster?.Annotations, UrlLabel) ?? LetsEncrypt,
@@ -28,8 +28,8 @@ internal sealed record AcmeSettings(string Url, string Contact, string Root)
             LabelValues.Find(cluster?.Annotations, RootLabel) ?? ""
         );
 
-    /// <summary>Finds a setting that is not valid.</summary>
-    /// <returns>The problem, and what to do. Null if all settings are valid.</returns>
+    /// <summary>Validates the settings.</summary>
+    /// <returns>A description of the problem and how to fix it, or null if the settings are valid.</returns>
     public string? FindProblem()
     {
         if (!Uri.TryCreate(Url, UriKind.Absolute, out Uri? url) || url.Scheme != Uri.UriSchemeHttps)

@@ -6,10 +6,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Ensures that a change of a service does not take a host name and path from another service. Thread-safe.</summary>
+/// <summary>Prevents a service from claiming a host name and path that another service already uses. Thread-safe.</summary>
 internal static class GatewayAddresses
 {
-    /// <summary>Finds a host name with its path that a new spec adds, and the service that already has it. Null if there is none.</summary>
+    /// <summary>
+    /// Returns a newly added host name and path that is already taken, along with the service using it, or null if there is no conflict.
+    /// </summary>
     public static (string Address, string Service)? FindTaken(IStoreReader state, SpecRequest change)
     {
         HashSet<string> added = new(GetAddresses(change.Spec), StringComparer.OrdinalIgnoreCase);
@@ -30,7 +32,7 @@ internal static class GatewayAddresses
         return null;
     }
 
-    /// <summary>Gets a copy of a spec with the labels for gateways that a service has now.</summary>
+    /// <summary>Copies a spec, replacing its gateway labels with the service's current ones.</summary>
     public static ServiceSpec KeepLabels(ServiceSpec spec, Service stored) =>
         spec.WithAnnotations(
             spec.Annotations.WithLabels([

@@ -10,11 +10,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Checks the settings of gateways in services, nodes and the cluster. Only changes are checked, because SwarmKit accepts all labels.
+/// Validates gateway settings on services, nodes and the cluster. Only changed settings are checked, because SwarmKit accepts arbitrary
+/// labels.
 /// </summary>
 internal static class GatewayChecks
 {
-    /// <summary>Rejects labels for gateways that are not valid, or that another service already has.</summary>
+    /// <summary>Rejects gateway labels that are invalid or conflict with another service.</summary>
     public static void CheckService(IStoreReader state, SpecRequest change)
     {
         ServiceSpec spec = change.Spec;
@@ -41,7 +42,7 @@ internal static class GatewayChecks
         }
     }
 
-    /// <summary>Checks the label that gives a worker the private keys.</summary>
+    /// <summary>Authorizes changes to the label that gives a worker access to private keys.</summary>
     public static void CheckNode(IStoreReader state, ICallerIdentity? caller, Node stored, Node changed)
     {
         if (GatewayLabels.IsAllowedOn(changed) != GatewayLabels.IsAllowedOn(stored))
@@ -50,7 +51,7 @@ internal static class GatewayChecks
         }
     }
 
-    /// <summary>Checks the settings of the authority.</summary>
+    /// <summary>Authorizes and validates changes to the ACME settings.</summary>
     public static void CheckCluster(IStoreReader state, ICallerIdentity? caller, Cluster stored, Cluster changed)
     {
         var settings = AcmeSettings.Of(changed.Spec);
@@ -62,7 +63,7 @@ internal static class GatewayChecks
         }
     }
 
-    /// <summary>Checks a change or the removal of a secret. For the managers' secrets, both cause new requests to the authority.</summary>
+    /// <summary>Checks whether a secret may be updated or removed. For internal secrets, either triggers new requests to the CA.</summary>
     public static void CheckSecret(IStoreReader state, ICallerIdentity? caller, Secret stored, bool isRemoval)
     {
         string name = stored.Spec?.Annotations?.Name ?? "";
@@ -77,7 +78,7 @@ internal static class GatewayChecks
         }
     }
 
-    // Finds the services whose own certificate is in a secret: the latest version, or an earlier version that is still served.
+    // Finds the services that use this secret as a custom certificate, either as its latest version or as an older one still being served.
     private static IEnumerable<Service> FindUsers(IStoreReader state, Secret secret) =>
         state
             .All<Service>()
@@ -92,7 +93,7 @@ internal static class GatewayChecks
             .SelectMany(static s => s.GetHosts())
             .Any(host => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)))?.SecretId == secret.Id);
 
-    // A program on a worker calls with the certificate of its node.
+    // Applications on a worker authenticate with the node's certificate.
     private static void RequireAdministrator(IStoreReader state, ICallerIdentity? caller, string what)
     {
         bool isWorker = caller is not null && caller.Role != CallerRole.Manager && state.Get<Node>(caller.NodeId) is not null;

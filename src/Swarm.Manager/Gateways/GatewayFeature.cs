@@ -14,7 +14,8 @@ internal sealed class GatewayFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [HostRecords.Kind];
 
-    // The failed update has released an address, and another service has taken it. The rest of the rollback is still useful.
+    // Keep the current gateway labels if another service has claimed an address that the failed update released. The rest of the spec still
+    // rolls back.
     public override SpecRequest AdjustSpec(IStoreReader state, SpecRequest change)
     {
         if (change.Cause != SpecCause.AutomaticRollback || GatewayAddresses.FindTaken(state, change) is not { } taken)

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>The errors of <see cref="GatewayChecks"/>.</summary>
+/// <summary>The validation errors reported by <see cref="GatewayChecks"/>.</summary>
 internal static class GatewayRules
 {
     public static readonly SpecRule Administrator = new(

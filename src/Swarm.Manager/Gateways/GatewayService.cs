@@ -13,17 +13,19 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that sends certificates with their private keys to gateways. Only the leader executes it. Thread-safe.</summary>
+/// <summary>The gRPC service that streams certificates and private keys to gateways. Runs only on the leader. Thread-safe.</summary>
 internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.GatewaysBase
 {
     private const int MaxMessageBytes = 1024 * 1024;
 
     private int _connected;
 
-    /// <summary>Gets whether a gateway can respond to the challenges of the authority.</summary>
+    /// <summary>Gets whether any gateway is connected to answer ACME challenges.</summary>
     public bool IsAnyConnected => Volatile.Read(ref _connected) > 0;
 
-    /// <summary>Gets or sets what is called, on any thread, after a gateway has connected or disconnected, and after a request for a renewal.</summary>
+    /// <summary>
+    /// Gets or sets a callback invoked when a gateway connects or disconnects, or a renewal is requested. It may run on any thread.
+    /// </summary>
     public Action? Changed { get; set; }
 
     public override async Task<HostStatus> Renew(RenewHostRequest request, ServerCallContext context)
@@ -143,7 +145,7 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
         }
     }
 
-    // A demoted manager keeps its certificate for some time, so the stored node decides, too.
+    // A demoted manager keeps its certificate for a while, so check the stored role too.
     private static void RequireGateway(StoreView state, ICallerIdentity caller)
     {
         Node? node = state.Get<Node>(caller.NodeId);

@@ -11,18 +11,18 @@ using Source = Swarm.Api.Ext.HostStatus.Types.Source;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides which certificate each host name has, and when the leader requests the next one. A deterministic state machine, not thread-safe.
-/// Its own state is only a cache, so the next leader continues from the store.
+/// Chooses each host name's certificate and schedules the next order. Deterministic and not thread-safe. It holds only cached data, so a
+/// new leader can resume from the store.
 /// </summary>
 internal sealed class HostCertificatePlanner
 {
-    /// <summary>The problem of a host name that needs a certificate while no gateway is connected.</summary>
+    /// <summary>The problem reported when a host name needs a certificate but no gateway is connected.</summary>
     public const string NoGateway =
         "no gateway is connected to the leader: start swarmd with --gateway on a node, or call AddSwarmGateway()";
 
     private const int MaxHourlyAttempts = 50;
 
-    // Let's Encrypt allows five failed challenges for a name in one hour. The first delay is short, because a gateway may only have died.
+    // Let's Encrypt allows five failed challenges per name per hour. The first delay is short in case a gateway simply crashed.
     private static readonly TimeSpan[] RetryDelays =
     [
         TimeSpan.FromSeconds(5),
@@ -51,15 +51,15 @@ internal sealed class HostCertificatePlanner
         ".arpa",
     ];
 
-    // Caches the parsed certificates. Each plan copies the entries that it needs from the previous plan, so unused entries disappear.
-    // Stored secrets are immutable, so the same object has the same content.
+    // Parsed certificates. Each plan carries over only the entries it uses, which evicts the rest. Stored secrets are immutable, so
+    // reference equality is enough to validate an entry.
     private Dictionary<string, (Secret Secret, HostValidity? Validity)> _previousCache = new(StringComparer.Ordinal);
     private Dictionary<string, (Secret Secret, HostValidity? Validity)> _cache = new(StringComparer.Ordinal);
 
-    /// <summary>Records a failed request, and plans the next one.</summary>
-    /// <param name="before">The previous failure. Null if there is none.</param>
-    /// <param name="authority">The address of the authority.</param>
-    /// <param name="result">The failure.</param>
+    /// <summary>Creates the failure record for an order, including when to retry.</summary>
+    /// <param name="before">The previous failure, if any.</param>
+    /// <param name="authority">The CA's directory URL.</param>
+    /// <param name="result">The result of the failed order.</param>
     public static FailedOrder Fail(FailedOrder? before, string authority, AcmeResult result, DateTimeOffset now)
     {
         uint count = (before?.Count ?? 0) + 1;
@@ -84,8 +84,8 @@ internal sealed class HostCertificatePlanner
         };
     }
 
-    /// <summary>Finds the next request of a plan. Null if there is none.</summary>
-    /// <remarks>A limit of the authority can apply to one name or to all names. So the other names wait, too, but not for days.</remarks>
+    /// <summary>Returns the next order in a plan, or null if none is scheduled.</summary>
+    /// <remarks>A rate limit may apply to one name or to all of them, so other names also back off, for up to 15 minutes.</remarks>
     public static (HostStatus Status, DateTimeOffset At)? FindNext(IReadOnlyList<HostStatus> plan, DateTimeOffset now)
     {
         if (plan.Where(static s => s.NextAttemptAt is not null).MinBy(static s => s.NextAttemptAt.ToTime()) is not { } next)
@@ -113,8 +113,10 @@ internal sealed class HostCertificatePlanner
         return (next, attemptAt);
     }
 
-    /// <summary>Decides the state of all host names. A request is due if its <see cref="HostStatus.NextAttemptAt"/> is not in the future.</summary>
-    /// <returns>The states, ordered by host name.</returns>
+    /// <summary>
+    /// Computes the status of every host name. An order is due once its <see cref="HostStatus.NextAttemptAt"/> is reached.
+    /// </summary>
+    /// <returns>The statuses, ordered by host name.</returns>
     public List<HostStatus> Plan(IStoreReader state, DateTimeOffset now, bool hasGateway)
     {
         _previousCache = _cache;
@@ -156,7 +158,7 @@ internal sealed class HostCertificatePlanner
             HostValidity? validity = Use(status, secret);
             if (own is null)
             {
-                // After a change of the authority, the old certificate stays in use until the new one is there.
+                // When the CA changes, keep serving the old certificate until the new one is issued.
                 PlanOrder(
                     status,
                     stored,
@@ -186,7 +188,7 @@ internal sealed class HostCertificatePlanner
                 continue;
             }
 
-            // The gateways keep the certificate that they serve, if there is no other one or if only the served one is valid now.
+            // Keep serving the current certificate if there is no replacement, or if it is valid now and the replacement is not.
             Secret? served = state.Get<Secret>(stored.SecretId);
             if (served is not null && (validity is null || Read(served, status.Host)?.Contains(now) == true))
             {
@@ -198,8 +200,8 @@ internal sealed class HostCertificatePlanner
     }
 
     /// <summary>
-    /// Finds the certificates that have expired, and that no host name of a plan uses. Others stay for the next deployment, because
-    /// authorities limit the certificates for each name.
+    /// Finds expired certificates that the plan does not use. Unexpired ones are kept for later deployments, because CAs rate-limit
+    /// issuance per name.
     /// </summary>
     public List<Secret> FindUnused(IStoreReader state, IEnumerable<HostStatus> plan, DateTimeOffset now)
     {
@@ -234,7 +236,7 @@ internal sealed class HostCertificatePlanner
     {
         status.IsRenewalRequested = stored?.IsRenewalRequested == true;
 
-        // If the certificate is from the future, the clock is wrong and the renewal would be late. The request reports this.
+        // A future-dated certificate means the clock is wrong and renewal would come too late. Ordering now surfaces the problem.
         if (!status.IsRenewalRequested && validity is { } valid && now < valid.RenewAt && now > valid.Start - AcmeClient.MaxClockSkew)
         {
             status.NextAttemptAt = valid.RenewAt.ToTimestamp();
@@ -257,7 +259,7 @@ internal sealed class HostCertificatePlanner
             }
             else if (stored?.NextAttemptAt.ToTime() <= now)
             {
-                // A request that is already due keeps its time, so that the status does not change with each plan.
+                // Keep the original time for an order that is already due, so that the status is stable across plans.
                 status.NextAttemptAt = stored!.NextAttemptAt;
             }
             else
@@ -267,7 +269,7 @@ internal sealed class HostCertificatePlanner
         }
     }
 
-    // A failure in the future was recorded with a wrong clock.
+    // A future-dated failure must have been recorded with an incorrect clock.
     private static bool IsPlausible(FailedOrder failure, DateTimeOffset now) => failure.FailedAt.ToTime() < now + AcmeClient.MaxClockSkew;
 
     private static string? FindObstacle(string host, string authority)

@@ -11,36 +11,36 @@ using Swarm.Unix;
 
 namespace Swarm.Manager;
 
-/// <summary>The time in which a certificate is valid.</summary>
+/// <summary>A certificate's validity period.</summary>
 internal readonly record struct HostValidity(DateTimeOffset Start, DateTimeOffset End)
 {
-    /// <summary>Gets the time of the renewal. A third of the validity remains for further attempts.</summary>
+    /// <summary>Gets the renewal time, which leaves a third of the validity period for retries.</summary>
     public DateTimeOffset RenewAt => End - ((End - Start) / 3);
 
-    /// <summary>Gets whether clients accept the certificate at a time.</summary>
+    /// <summary>Checks whether the certificate is valid at the given time.</summary>
     public bool Contains(DateTimeOffset time) => Start <= time && time < End;
 }
 
 /// <summary>
-/// Stores the certificates of host names and the key of the account as secrets. Managers of all versions remove the data of secrets from
-/// their responses. These secrets are marked as internal, and their names contain a colon. Users can do neither.
+/// Stores host certificates and the ACME account key as secrets, whose data every manager version redacts from responses. Unlike user
+/// secrets, they are marked internal and have a colon in their names.
 /// </summary>
 internal static class HostCertificateSecrets
 {
-    /// <summary>The name of the secret with the key of the account.</summary>
+    /// <summary>The name of the secret that holds the account key.</summary>
     public const string Account = "acme:account";
 
-    /// <summary>The first part of the names of the secrets with certificates. The host name follows.</summary>
+    /// <summary>The prefix added to a host name to form the name of its certificate secret.</summary>
     public const string Prefix = "https:";
 
-    /// <summary>Finds the latest version of a secret of the user.</summary>
+    /// <summary>Finds the latest version of a user-provided secret.</summary>
     public static Secret? FindOwn(IStoreReader state, string name) =>
         DataVersions.FindLatest(state, new Secret { Spec = new SecretSpec { Annotations = new Annotations { Name = name } } })
             is Secret { Id.Length: > 0 } found
             ? found
             : null;
 
-    /// <summary>Reads the validity of a certificate. Null if the secret does not contain a certificate for the host name, with its key.</summary>
+    /// <summary>Returns the certificate's validity period, or null if there is no certificate and matching key for the host name.</summary>
     public static HostValidity? Read(Secret? secret, string host) =>
         secret?.Spec?.Data is { } data ? ReadPem(data.ToStringUtf8(), host) : null;
 
@@ -60,17 +60,19 @@ internal static class HostCertificateSecrets
         }
     }
 
-    /// <summary>Says why a secret of the user cannot be used, and what to do.</summary>
+    /// <summary>Explains why a user-provided secret is unusable and how to fix it.</summary>
     public static string DescribeUnusable(Secret? secret, string name, string host) =>
         secret is null
             ? $"there is no secret {name}: create it, or remove the label {GatewayLabels.Certificate}"
             : $"secret {secret.Spec.Annotations.Name} has no certificate for {host} with its key: "
                 + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM";
 
-    /// <summary>Gets the address of the authority that issued the certificate in a secret.</summary>
+    /// <summary>Gets the directory URL of the CA that issued a secret's certificate.</summary>
     public static string? GetAuthority(Secret? secret) => LabelValues.Find(secret?.Spec?.Annotations, AcmeSettings.UrlLabel);
 
-    /// <summary>Creates a secret, or replaces its data. It keeps its id, so that gateways are never without a certificate.</summary>
+    /// <summary>
+    /// Creates a secret or updates it in place. The ID is preserved so that gateways are never left without a certificate.
+    /// </summary>
     public static void Put(IStoreTransaction tx, string name, string pem, string authority)
     {
         var spec = new SecretSpec

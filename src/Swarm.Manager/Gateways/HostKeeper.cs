@@ -13,8 +13,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Stores the plan of <see cref="HostCertificatePlanner"/>, and requests the certificates that are due, one at a time. It exists for one
-/// leadership term, and runs in its mailbox.
+/// Persists the plan from <see cref="HostCertificatePlanner"/> and orders certificates one at a time as they become due. Scoped to one
+/// leadership term and confined to its mailbox.
 /// </summary>
 internal sealed class HostKeeper(
     StoreWriter writer,
@@ -24,7 +24,7 @@ internal sealed class HostKeeper(
     ILogger logger
 ) : IReactor, IAsyncDisposable
 {
-    // Timers do not notice a change of the clock.
+    // Wake up periodically, because timers do not follow system clock changes.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
@@ -80,7 +80,7 @@ internal sealed class HostKeeper(
                 return;
             }
 
-            // A user has created a resource with our name. It must not prevent the renewal.
+            // A user-created resource has our name. Remove it so that it cannot block renewal.
             tx.Remove<Resource>(stored.Id);
         }
 
@@ -122,7 +122,7 @@ internal sealed class HostKeeper(
             }
             catch (Exception)
             {
-                // The leadership term ends.
+                // The leadership term is over.
             }
 
             _timer?.Dispose();
@@ -130,7 +130,7 @@ internal sealed class HostKeeper(
         }
     }
 
-    // Returns the time until the next run. Null if only a change can give new work.
+    // Returns the delay until the next run, or null if there is nothing to do until something changes.
     private async Task<TimeSpan?> ReconcileAsync()
     {
         StoreView state = writer.Committed;
@@ -139,7 +139,7 @@ internal sealed class HostKeeper(
         _hasHosts = plan.Count > 0 || state.ByNamePrefix<Secret>(HostCertificateSecrets.Prefix).Any();
         foreach (HostStatus status in plan.Where(s => !s.Equals(Find(state, s.Host))))
         {
-            // A request for a renewal can arrive after the plan was made. It causes the next plan.
+            // Don't overwrite a renewal request that arrived after planning. It triggers another pass.
             HostStatus? planned = Find(state, status.Host);
             await WriteAsync(tx =>
             {
@@ -172,7 +172,7 @@ internal sealed class HostKeeper(
                 await WriteAsync(tx => HostCertificateSecrets.Put(tx, HostCertificateSecrets.Account, key, settings.Url));
             }
 
-            // The attempt counts as a failure until its outcome is stored. So the next leader does not repeat it without a delay.
+            // Record the attempt as failed until its outcome is stored, so that a new leader backs off before retrying.
             HostStatus due = next!.Value.Status;
             HostStatus attempt = due.Clone();
             attempt.Failure = HostCertificatePlanner.Fail(due.Failure, settings.Url, new AcmeResult("", due.Problem), now);
@@ -180,7 +180,7 @@ internal sealed class HostKeeper(
             _ordering = OrderAsync(settings, key, due.Host, due.Failure);
         }
 
-        // Timers round down to milliseconds.
+        // The extra millisecond below compensates for timers rounding down.
         if (!_hasHosts)
         {
             return null;
@@ -203,11 +203,11 @@ internal sealed class HostKeeper(
         }
         catch (OperationCanceledException)
         {
-            // The next leader sends a new request.
+            // The next leader will place a new order.
         }
     }
 
-    // The outcome stays until it is stored, because each certificate counts for the limits of the authority.
+    // Hold on to the outcome until it is stored, because every certificate counts against the CA's rate limits.
     private async Task StoreOutcomeAsync()
     {
         if (_outcome is not { } outcome)
@@ -244,7 +244,7 @@ internal sealed class HostKeeper(
         status?.IsRenewalRequested &= failure is not null;
         await WriteAsync(tx =>
         {
-            // A certificate with wrong times is better than none, but must not replace a valid certificate.
+            // A certificate with a suspicious validity period is better than none, but must not replace a valid one.
             if (
                 validity is not null
                 && (
@@ -280,7 +280,9 @@ internal sealed class HostKeeper(
     private Task WriteAsync(Action<IStoreTransaction> write) => writer.SubmitAsync("hosts", write, _stop.Token);
 }
 
-/// <summary>Log messages about host names. Event ids and names are part of the public contract: do not change existing events.</summary>
+/// <summary>
+/// Log messages for host certificates. Event IDs and names are part of the public contract, so do not change existing ones.
+/// </summary>
 internal static partial class HostLog
 {
     [LoggerMessage(EventId = 295, Level = LogLevel.Information, Message = "{Host} has a new certificate. It is valid until {End}")]

@@ -15,7 +15,7 @@ internal sealed class IsolatedController : IController, IDisposable
     /// <summary>The number of consecutive busy turns after which a controller must show that it can become idle.</summary>
     public const int MaxBusyTurns = 1_000;
 
-    // Ends the backoff, and then the quiet period. The controller's own timers share the key space.
+    // Fires after the backoff, and again after the recovery period. Shares a key space with the wrapped controller's timers.
     private const string RetryTimer = "\0retry";
 
     private readonly Func<IController> _create;

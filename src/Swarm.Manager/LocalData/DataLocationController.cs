@@ -8,11 +8,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Stores the node on which each slot has last started with a local volume. The scheduler reads this. Not thread-safe.</summary>
-/// <remarks>It runs before the orchestrators, so the location of a task that fails at once is stored before its replacement exists.</remarks>
+/// <summary>Records, for the scheduler, the node where each slot last started with a local volume. Not thread-safe.</summary>
+/// <remarks>
+/// Runs before the orchestrators, so that even a task that fails immediately has its location recorded before it is replaced.
+/// </remarks>
 internal sealed class DataLocationController : IController
 {
-    /// <summary>The maximum number of locations that no service uses. The oldest are removed first.</summary>
+    /// <summary>The maximum number of unused locations to retain. The oldest are removed first.</summary>
     public const int MaxUnused = 1_000;
 
     private readonly WorkQueue<string> _tasks = new();
@@ -85,7 +87,7 @@ internal sealed class DataLocationController : IController
         return !_records.TryProcessAll(context, TryRefresh) || !_excess.TryProcessAll(context, TryRemoveUnused);
     }
 
-    /// <summary>Lets a location point to the copy of its volume on another node.</summary>
+    /// <summary>Points a location at a copy of its volume on another node.</summary>
     public static void Move(IStoreTransaction tx, string id, DataLocation location, Node node)
     {
         DataLocation moved = location.Clone();
@@ -97,12 +99,12 @@ internal sealed class DataLocationController : IController
         Write(tx, id, moved);
     }
 
-    // A task that must stop can be a late report of a lost node, whose data a user has given up.
+    // Ignore tasks marked for shutdown. They may be reported late by a lost node whose data the user has abandoned.
     private static bool HasStarted(ClusterTask task) =>
         task.DesiredState is TaskState.Running or TaskState.Complete
         && task.ObservedState() is TaskState.Starting or TaskState.Running or TaskState.Complete or TaskState.Failed;
 
-    // The report of the node can be older than the deletion of the volume.
+    // The node's last volume report may predate the deletion, so check task rejections too.
     private static bool HasMissedData(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete
         && task.ObservedState() == TaskState.Rejected
@@ -176,7 +178,7 @@ internal sealed class DataLocationController : IController
                 continue;
             }
 
-            // An earlier task must not take back the copy that a user has accepted on the same node.
+            // An older task must not override a copy that the user has accepted on the same node.
             bool isKnown =
                 isSamePlace
                 && (
@@ -209,7 +211,7 @@ internal sealed class DataLocationController : IController
         return true;
     }
 
-    // A slot can have a newer task after start-first, and after the next run of a batch job.
+    // A slot can have a newer task after a start-first update or a later run of a batch job.
     private static bool IsSuperseded(ClusterTask task, ulong slot, IStoreReader head) =>
         head.TasksBySlot(task.ServiceId, slot)
             .Any(other =>
@@ -265,12 +267,12 @@ internal sealed class DataLocationController : IController
     private static bool IsUsed(DataLocation location, Service? service) =>
         LocalVolumes.GetSources(service?.Spec?.Task).Contains(location.Source);
 
-    // After a step down, the remaining slots can have any numbers.
+    // After a scale-down, the remaining slot numbers may not be contiguous.
     private static bool HasTask(DataLocation location, IStoreReader head) =>
         head.TasksBySlot(location.ServiceId, location.Slot)
             .Any(t => t.IsActive() && LocalVolumes.GetSources(t.Spec).Contains(location.Source));
 
-    // Follows what the node reports about the volume.
+    // Syncs the location with the node's latest volume report.
     private static bool TryRefresh(IControllerContext context, string id)
     {
         IStoreReader head = context.Head;
@@ -280,8 +282,8 @@ internal sealed class DataLocationController : IController
             return true;
         }
 
-        // Who removes a service or a slot, and then its volume, wants a new start. If only the volume is gone, or the whole disk,
-        // the service waits and says so.
+        // Removing a service or slot and then its volume signals that the user wants a fresh start. If only the volume or the whole disk is
+        // gone, the service waits and reports why.
         bool isDeleted = DataLocationRecords.IsDeleted(stored, node);
         Service? service = head.Get<Service>(stored.ServiceId);
         bool isScaledDown =
@@ -313,7 +315,7 @@ internal sealed class DataLocationController : IController
         return context.TryUpdateOrSkip(record!, tx => tx.Remove<Resource>(id));
     }
 
-    /// <summary>Stores a location. With a fixed id, a restore recognises the locations that the cluster already has.</summary>
+    /// <summary>Stores a location under a deterministic ID, so that a restore can recognize existing locations.</summary>
     public static void Write(IStoreTransaction tx, string id, DataLocation location) =>
         ManagedKinds.Write(
             tx,

@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service with which a user gives up the data of waiting tasks. Thread-safe.</summary>
+/// <summary>The gRPC service that lets a user abandon the data that pending tasks are waiting for. Thread-safe.</summary>
 internal sealed class DataLocationService(StoreWriter writer) : DataLocations.DataLocationsBase
 {
     public static readonly SpecRule TaskWaits = new(
@@ -31,7 +31,9 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
         "{0} uses this volume, so nothing has changed. Two tasks must not write to one volume: copy the data to another node"
     );
 
-    /// <summary>Removes the locations of the tasks that wait for their data, or moves them to copies. Tasks that run keep theirs.</summary>
+    /// <summary>
+    /// Removes the locations of tasks that are waiting for their data, or points them at copies. Running tasks keep theirs.
+    /// </summary>
     public static ForgetDataResponse Forget(IStoreTransaction tx, ForgetDataRequest request)
     {
         ServiceSpec spec = tx.Get<Service>(request.ServiceId)?.Spec
@@ -88,7 +90,7 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
             context.CancellationToken
         );
 
-    // The copy can be the volume of a slot that was removed. If this slot returns, it must not get the same volume.
+    // The copy may belong to a removed slot, which must not reclaim the volume if it comes back.
     private static void ReleaseCopy(IStoreTransaction tx, string serviceId, string id, DataLocation location, Node node)
     {
         ServiceSpec spec = tx.Get<Service>(serviceId)!.Spec;

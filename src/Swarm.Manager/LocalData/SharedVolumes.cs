@@ -9,11 +9,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The steps of <see cref="DataLocationController"/> for a volume that several services use, also one after the other.</summary>
-/// <remarks>Each method returns false if the turn has no room for more writes.</remarks>
+/// <summary>Helps <see cref="DataLocationController"/> handle volumes that several services use, concurrently or in succession.</summary>
+/// <remarks>Each method returns false if the current turn's write budget is exhausted.</remarks>
 internal static class SharedVolumes
 {
-    /// <summary>Gives a service the locations that another one has stored for its volumes, for example before it was renamed.</summary>
+    /// <summary>Lets a service inherit volume locations recorded under another service name, for example after a rename.</summary>
     public static bool TryInherit(IControllerContext context, string serviceId)
     {
         IStoreReader head = context.Head;
@@ -46,7 +46,9 @@ internal static class SharedVolumes
         return true;
     }
 
-    /// <summary>Moves a task that reads a volume to the writer. It can have started before the writer, or before the data has moved.</summary>
+    /// <summary>
+    /// Moves a task that reads a volume to the writer's node, in case it started before the writer did or before the data moved.
+    /// </summary>
     public static bool TryFollow(IControllerContext context, string taskId)
     {
         IStoreReader head = context.Head;
@@ -63,7 +65,7 @@ internal static class SharedVolumes
         DataLocation[] read = [.. ExpectedData.FindRead(head, service, task)];
         if (Array.Find(read, l => l.NodeId != node.Id && !DataLocationRecords.HasJoinedAgainAs(l, node)) is { } away)
         {
-            // A task that cannot follow would only stop. Its service shows the reason at its next start.
+            // Leave a task that cannot move, since rejecting it would only stop it. Its service reports the problem on the next start.
             bool canFollow =
                 task.Spec.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
                 && LocalVolumes.GetSources(task.Spec).All(source => !LocalVolumes.MustStay(service, source))
@@ -72,7 +74,7 @@ internal static class SharedVolumes
             return !canFollow || context.TryUpdateOrSkip(task, tx => tx.Reject(task, reason));
         }
 
-        // A drain reads this label.
+        // Keep the expected-volumes label current, because node draining relies on it.
         return read.All(l => DataLocationRecords.GetExpectedVolumes(task).Contains(l.Volume))
             || ExpectedData.Find(head, service, task, node) is not { Length: > 0 } expected
             || context.TryUpdateOrSkip(task, tx => tx.Update(DataLocationRecords.WithExpectedVolumes(task, expected)));
@@ -85,7 +87,7 @@ internal static class SharedVolumes
             ? service
             : null;
 
-    // Null if the service keeps what it has.
+    // Returns the location to inherit, or null if there is none.
     private static Known? Select(IStoreReader head, Service service, Known[] all)
     {
         string name = service.Spec.Annotations.Name;
@@ -97,7 +99,7 @@ internal static class SharedVolumes
         Known[] used = Array.FindAll(all, static known => known.User is not null);
         if (used.Length > 0)
         {
-            // A constraint for another node shows that the user wants a second volume with this name.
+            // A placement constraint that excludes this node means the user wants a separate volume with the same name.
             bool isOne = used.DistinctBy(static known => known.Location.NodeId).Count() == 1;
             return isOne && LocalVolumes.MustStay(used[0].User!.Spec, used[0].Location.Source) && MayUse(head, service, used[0].Location)
                 ? used[0]

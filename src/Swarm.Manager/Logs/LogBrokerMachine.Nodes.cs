@@ -7,18 +7,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <content>Log readers, and the nodes that send the lines.</content>
+/// <content>Handles log readers and the nodes that publish to them.</content>
 internal sealed partial class LogBrokerMachine
 {
-    // A service can have any number of pending tasks. The messages about them must not fill the reader's buffer.
+    // Caps notices about pending tasks so that they cannot fill the reader's buffer.
     private const int MaxPendingTaskMessages = 100;
 
     private const string NotConnected = "is not connected. The logs of its tasks are missing";
 
-    /// <summary>Starts a subscription of a reader.</summary>
-    /// <param name="stream">The number of the reader's stream.</param>
+    /// <summary>Starts a subscription for a reader.</summary>
+    /// <param name="stream">The reader's stream ID.</param>
     /// <param name="selector">Selects the tasks.</param>
-    /// <param name="subscriptionOptions">The options of the reader, or null.</param>
+    /// <param name="subscriptionOptions">The reader's options, or null.</param>
     public void Subscribe(long stream, LogSelector? selector, LogSubscriptionOptions? subscriptionOptions, DateTimeOffset now)
     {
         try
@@ -50,7 +50,7 @@ internal sealed partial class LogBrokerMachine
         Flush(subscription, now);
     }
 
-    /// <summary>Adds a node that receives subscriptions. Closes an older stream of the same node.</summary>
+    /// <summary>Registers a node to receive subscriptions, closing its previous stream if it has one.</summary>
     public void Listen(long stream, string nodeId)
     {
         if (_view is null)
@@ -84,11 +84,11 @@ internal sealed partial class LogBrokerMachine
     }
 
     /// <summary>Processes log lines from a node.</summary>
-    /// <param name="publisher">The number of the publisher's stream.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
+    /// <param name="publisher">The publisher's stream ID.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
     /// <param name="message">The log lines.</param>
-    /// <returns>False if the buffer is full. Then call again after a response with the number of the publisher.</returns>
-    /// <exception cref="SwarmException">The node must not send these lines, or the subscription does not exist.</exception>
+    /// <returns>False if the buffer is full. Retry once a response is emitted for the publisher's stream ID.</returns>
+    /// <exception cref="SwarmException">The node is not allowed to publish these lines, or the subscription does not exist.</exception>
     public bool Publish(long publisher, string nodeId, PublishLogsMessage message, DateTimeOffset now)
     {
         if (_view is null)
@@ -107,7 +107,7 @@ internal sealed partial class LogBrokerMachine
             );
         }
 
-        // A node can still have the output of a task that the cluster no longer has.
+        // Allow unknown tasks, because a node may still have output from a deleted one.
         if (
             message.Messages.Any(line =>
                 line.Context?.NodeId != nodeId || (_view.Get<ClusterTask>(line.Context.TaskId) is { } task && task.NodeId != nodeId)
@@ -161,7 +161,7 @@ internal sealed partial class LogBrokerMachine
         return true;
     }
 
-    /// <summary>Processes the end of a publisher's stream.</summary>
+    /// <summary>Handles a closed publisher stream.</summary>
     public void OnPublisherClosed(long publisher, string nodeId, DateTimeOffset now)
     {
         if (!_publishers.Remove(publisher, out SortedSet<string>? published))
@@ -275,12 +275,12 @@ internal sealed partial class LogBrokerMachine
         }
         else
         {
-            // The stream of a machine that has lost its power stays open for some time.
+            // A down node may still have a listener, because streams linger after a machine loses power.
             WaitForConnection(subscription, task.NodeId, node, now);
         }
     }
 
-    // Nodes open their subscription stream shortly after their session, and connect again to a new leader. So wait some time before
+    // Nodes open their subscription stream shortly after their session and reconnect after a leader change, so allow a grace period before
     // reporting missing lines, unless the node is known to be down.
     private void WaitForConnection(LogSubscription subscription, string nodeId, LogNode node, DateTimeOffset now)
     {
@@ -346,7 +346,7 @@ internal sealed partial class LogBrokerMachine
     {
         foreach (LogSubscription subscription in _subscriptions.Values.ToList())
         {
-            // A node that already sends lines uses a separate stream. OnPublisherClosed handles the end of that stream.
+            // A node that is already publishing uses a separate stream, which OnPublisherClosed handles.
             if (subscription.Nodes.TryGetValue(nodeId, out LogNode? node) && node.State == LogNodeState.Requested)
             {
                 WaitForConnection(subscription, nodeId, node, now);
@@ -355,7 +355,7 @@ internal sealed partial class LogBrokerMachine
         }
     }
 
-    // Reports missing lines to the reader. If the reader follows the logs, the node continues after it connects again.
+    // Tells the reader that lines are missing. In follow mode, the node resumes when it reconnects.
     private void ReportMissing(LogSubscription subscription, string nodeId, LogNode node, string what, DateTimeOffset now)
     {
         node.State = subscription.Follows ? LogNodeState.Disconnected : LogNodeState.Done;
@@ -425,7 +425,7 @@ internal sealed partial class LogBrokerMachine
         LogSubscriptionOptions desired = subscription.Options.WithFollow(subscription.Follows);
         if (subscription.Nodes[listener.NodeId].LastLine.ToTime() is { } last && last < DateTimeOffset.MaxValue)
         {
-            // The node already sent lines. Continue after the last line.
+            // Resume after the last line the node sent.
             desired = desired.WithSince(Timestamp.FromDateTimeOffset(last.AddTicks(1))).WithTail(0);
         }
 

@@ -7,14 +7,14 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine of the log broker. It sends each reader's subscription to the nodes that run the selected tasks. If the
-/// reader follows the logs, this includes nodes that run these tasks later. The stream ends when all selected tasks have ended and no other
-/// task will follow. Lines return to the reader through a limited buffer. If a node does not respond, the reader receives a message instead
-/// of waiting forever. Works only on the leader. Not thread-safe.
+/// The log broker's deterministic state machine. It sends each reader's subscription to the nodes running the selected tasks, including
+/// nodes assigned later in follow mode, and relays their lines through a bounded buffer. The stream completes once all selected tasks have
+/// finished and no more are expected. Unresponsive nodes are reported to the reader instead of blocking it. Active only on the leader. Not
+/// thread-safe.
 /// </summary>
 internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGenerator ids) : ILeaderMachine
 {
-    // The key of each timer is the id of a subscription.
+    // Timers are keyed by subscription ID.
     private readonly TimerQueue<string> _slowReaders = new();
     private readonly TimerQueue<string> _connectLimits = new();
     private readonly TimerQueue<string> _responseLimits = new();
@@ -27,7 +27,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Service, ObjectKind.Node];
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_slowReaders.Next, _connectLimits.Next, _responseLimits.Next);
 
     /// <summary>The number of open subscriptions.</summary>
@@ -37,14 +37,14 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
 
     public MachineOutputs Outputs { get; } = new();
 
-    /// <summary>This manager became the leader.</summary>
+    /// <summary>Activates the broker when this manager becomes the leader.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
         _view = view;
     }
 
-    /// <summary>This manager is no longer the leader. Closes all streams.</summary>
+    /// <summary>Closes all streams when this manager loses leadership.</summary>
     public void StopLeading()
     {
         foreach (LogSubscription subscription in _subscriptions.Values)
@@ -101,7 +101,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
         FlushReaders(now);
     }
 
-    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    /// <summary>Handles a completed stream write by sending the next message, if any.</summary>
     public void OnDrained(long stream, DateTimeOffset now)
     {
         if (_readers.TryGetValue(stream, out LogSubscription? subscription))
@@ -116,7 +116,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
         }
     }
 
-    /// <summary>The stream of a reader or a listener ended.</summary>
+    /// <summary>Cleans up after a reader or listener stream closes.</summary>
     public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         if (_readers.TryGetValue(stream, out LogSubscription? subscription))
@@ -224,7 +224,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
         }
     }
 
-    // Sends the subscription again without the option "follow". Then the node sends the remaining lines, and closes its stream.
+    // Resends the subscription with follow turned off, so that the node sends its remaining lines and closes its stream.
     private void RequestEnd(LogSubscription subscription, string nodeId, LogNode node, DateTimeOffset now)
     {
         switch (node.State)

@@ -3,36 +3,41 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Options for the log broker, which forwards log lines from the nodes of the tasks to readers.</summary>
+/// <summary>Options for the log broker, which relays task logs from nodes to readers.</summary>
 internal sealed class LogBrokerOptions
 {
-    /// <summary>The maximum number of simultaneous log readers. More readers are rejected. Minimum: 1. Default: 1000.</summary>
+    /// <summary>
+    /// Gets or sets the maximum number of concurrent log readers. Additional readers are rejected. Must be at least 1. The default is 1000.
+    /// </summary>
     public int MaxSubscriptions { get; set; } = 1000;
 
     /// <summary>
-    /// The buffer size for each reader in bytes. If the buffer is full, nodes must wait. After <see cref="SlowReaderTimeout"/>, lines are
-    /// dropped, and the reader receives their number. Range: 64 KiB to 64 MiB. Default: 4 MiB.
+    /// Gets or sets the per-reader buffer size in bytes, from 64 KiB to 64 MiB. The default is 4 MiB. A full buffer applies backpressure to
+    /// nodes. After <see cref="SlowReaderTimeout"/>, lines are dropped and the reader is told how many.
     /// </summary>
     public int BufferBytes { get; set; } = 4 * 1024 * 1024;
 
-    /// <summary>The maximum size of a message to a reader in bytes. Range: 4 KiB to 3 MiB. Default: 512 KiB.</summary>
+    /// <summary>
+    /// Gets or sets the maximum size in bytes of a message sent to a reader, from 4 KiB to 3 MiB. The default is 512 KiB.
+    /// </summary>
     public int MessageBytes { get; set; } = 512 * 1024;
 
-    /// <summary>The time that nodes wait for a slow reader before lines are dropped.</summary>
+    /// <summary>How long nodes wait for a slow reader before lines are dropped.</summary>
     internal static readonly TimeSpan SlowReaderTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The time that a node can take to connect before the reader is notified of missing lines. It matters after a change of leader, when
-    /// all nodes connect again. Nodes that are known to be down are reported immediately. Must be greater than zero. Default: 5 s.
+    /// Gets or sets how long a node has to connect, such as after a leader change, before the reader is warned of missing lines. Nodes
+    /// known to be down are reported immediately. Must be positive. The default is 5 seconds.
     /// </summary>
     public TimeSpan NodeConnectTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The time that a node can take to start to respond if the reader does not follow the logs. Must be greater than zero. Default: 30 s.
+    /// Gets or sets how long a node has to start responding when the reader is not in follow mode. Must be positive. The default is 30
+    /// seconds.
     /// </summary>
     public TimeSpan NodeResponseTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {

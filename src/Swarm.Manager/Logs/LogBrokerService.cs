@@ -9,8 +9,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that tells nodes which logs to send, and receives these logs. <see cref="LogsService"/> is the service for readers. It
-/// runs a deterministic state machine in its mailbox. Thread-safe.
+/// The gRPC service that requests and receives logs from nodes, backed by a deterministic state machine in its mailbox. Readers use
+/// <see cref="LogsService"/> instead. Thread-safe.
 /// </summary>
 internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable, IStartable
 {
@@ -18,11 +18,11 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     private readonly LeaderMachineRunner _runner;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="options">Settings of the service. The constructor checks them.</param>
-    /// <param name="mailbox">Runs the work of the service.</param>
-    /// <param name="ids">Creates the ids of subscriptions.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="options">The options, which the constructor validates.</param>
+    /// <param name="mailbox">The mailbox the service runs in.</param>
+    /// <param name="ids">Generates subscription IDs.</param>
+    /// <param name="logger">An optional logger for errors.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public LogBrokerService(StoreWriter writer, LogBrokerOptions options, Mailbox mailbox, IIdGenerator ids, ILogger? logger = null)
     {
@@ -32,7 +32,7 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger);
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public override Task ListenSubscriptions(
@@ -79,7 +79,7 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     {
         while (!_runner.Step(now => _machine.Publish(number, nodeId, message, now)))
         {
-            // While this call waits, it reads no messages. The node's stream becomes full, so the node also waits.
+            // No messages are read while waiting, which applies backpressure to the node.
             await _runner.WaitForResponseAsync<object>(number, input: null, cancellationToken);
         }
     }
@@ -95,7 +95,8 @@ internal sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
         ServerCallContext context
     )
     {
-        // Before its first message, a stream moves to the next leader unnoticed. A tail would then miss the lines during the election.
+        // Until its first message, a stream fails over to a new leader silently, so a tail would miss lines logged during the election. An
+        // empty message prevents that.
         if (request.Options is { Follow: true, Tail: < 0 })
         {
             await responseStream.WriteAsync(new SubscribeLogsMessage(), CancellationToken.None);

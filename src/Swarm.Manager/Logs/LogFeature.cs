@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Manager;
 
-/// <summary>Passes the logs of tasks from the nodes to the clients.</summary>
+/// <summary>Relays task logs from nodes to clients.</summary>
 internal sealed class LogFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)

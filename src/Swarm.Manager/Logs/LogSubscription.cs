@@ -19,17 +19,17 @@ internal enum LogNodeState
     /// <summary>The node is not connected, but should connect soon. The reader has not been notified yet.</summary>
     Connecting,
 
-    /// <summary>The node receives the subscription now, or has received it.</summary>
+    /// <summary>The subscription has been sent to the node, or is about to be.</summary>
     Requested,
 
-    /// <summary>The node sends lines.</summary>
+    /// <summary>The node is sending lines.</summary>
     Publishing,
 
     /// <summary>The node has sent all lines.</summary>
     Done,
 }
 
-/// <summary>A node that has tasks of a subscription.</summary>
+/// <summary>A node that hosts tasks selected by a subscription.</summary>
 internal sealed class LogNode(LogSubscription subscription)
 {
     public LogNodeState State
@@ -42,14 +42,14 @@ internal sealed class LogNode(LogSubscription subscription)
         }
     }
 
-    /// <summary>The time at which an <see cref="LogNodeState.Connecting"/> node counts as not connected.</summary>
+    /// <summary>The deadline after which a <see cref="LogNodeState.Connecting"/> node is considered disconnected.</summary>
     public DateTimeOffset ConnectDeadline { get; set; }
 
-    /// <summary>The time of the latest line. After an interruption, the node continues from here.</summary>
+    /// <summary>The timestamp of the last line received, used to resume after an interruption.</summary>
     public Timestamp? LastLine { get; set; }
 }
 
-/// <summary>One log reader, with its nodes and its buffered lines. Not thread-safe.</summary>
+/// <summary>Tracks a log reader's nodes and buffered lines. Not thread-safe.</summary>
 internal sealed class LogSubscription(string id, long stream, LogSelector selector, LogSubscriptionOptions options, int bufferBytes)
 {
     private readonly Queue<(LogMessage Line, int Size)> _lines = new();
@@ -57,33 +57,33 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     private long _dropped;
     private bool _dropping;
 
-    /// <summary>The id of the subscription in the API.</summary>
+    /// <summary>The subscription ID used in the API.</summary>
     public string Id => id;
 
-    /// <summary>The number of the reader's stream.</summary>
+    /// <summary>The reader's stream ID.</summary>
     public long Stream => stream;
 
     /// <summary>Selects the tasks.</summary>
     public LogSelector Selector => selector;
 
-    /// <summary>The options of the reader.</summary>
+    /// <summary>The reader's options.</summary>
     public LogSubscriptionOptions Options => options;
 
     /// <summary>
-    /// True if later lines and tasks are included. Becomes false when all selected tasks have ended and no other task will follow.
+    /// Whether future lines and tasks are included. Cleared once all selected tasks have finished and no more are expected.
     /// </summary>
     public bool Follows { get; set; } = options.Follow;
 
-    /// <summary>A selected task that had not ended at the last check. Avoids a check of all tasks after each change.</summary>
+    /// <summary>A selected task that was still active at the last check, cached to avoid scanning every task on each change.</summary>
     public string ActiveTaskId { get; set; } = "";
 
-    /// <summary>The nodes that run selected tasks, or ran them earlier.</summary>
+    /// <summary>The nodes that are running or have run selected tasks.</summary>
     public SortedDictionary<string, LogNode> Nodes { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The number of nodes that have sent all lines.</summary>
     public int DoneNodes { get; set; }
 
-    /// <summary>The publishers that wait because the buffer is full.</summary>
+    /// <summary>The publishers waiting for buffer space.</summary>
     public InsertionOrderSet<long> Blocked { get; } = new();
 
     /// <summary>True while a message to the reader is being written.</summary>
@@ -92,7 +92,7 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     /// <summary>True if nothing is left to send.</summary>
     public bool IsEmpty => _lines.Count == 0 && _dropped == 0;
 
-    /// <summary>True if all nodes have sent all lines, and no node can be added.</summary>
+    /// <summary>True if every node has finished sending and no more nodes can be added.</summary>
     public bool IsComplete => !Follows && DoneNodes == Nodes.Count;
 
     /// <summary>Adds lines to the buffer, or counts them as dropped. Returns false if the buffer is full.</summary>
@@ -119,8 +119,8 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     }
 
     /// <summary>
-    /// Adds a message of the broker about a node or a task. It can exceed the buffer size once. After that, messages are dropped like other
-    /// lines, because a node could disconnect again and again while the reader does not read.
+    /// Adds a broker notice about a node or task. One notice may overflow the buffer, but further ones are dropped, because a node could
+    /// keep disconnecting while the reader is stalled.
     /// </summary>
     public void AddNotice(LogContext context, string text, DateTimeOffset now)
     {
@@ -141,10 +141,10 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
         );
     }
 
-    /// <summary>Drops new lines, because the reader is too slow. Stops dropping when the buffer is half empty.</summary>
+    /// <summary>Starts dropping a slow reader's new lines until the buffer is half empty.</summary>
     public void StartDropping() => _dropping = true;
 
-    /// <summary>Removes the next message for the reader from the buffer.</summary>
+    /// <summary>Dequeues buffered lines into the reader's next message.</summary>
     public SubscribeLogsMessage TakeMessage(int maxBytes, DateTimeOffset now)
     {
         if (_dropped > 0 && _bytes <= bufferBytes / 2)
@@ -180,7 +180,7 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
 /// <summary>A node that receives subscriptions.</summary>
 internal sealed class LogListener(long stream, string nodeId)
 {
-    /// <summary>The number of the node's stream.</summary>
+    /// <summary>The node's stream ID.</summary>
     public long Stream => stream;
 
     public string NodeId => nodeId;
@@ -188,17 +188,17 @@ internal sealed class LogListener(long stream, string nodeId)
     /// <summary>True while a message is being written.</summary>
     public bool Busy { get; set; }
 
-    /// <summary>The ids of subscriptions whose start or end must be sent to the node.</summary>
+    /// <summary>The IDs of opened or closed subscriptions that the node has yet to be told about.</summary>
     public InsertionOrderSet<string> PendingNotifications { get; } = new();
 
-    /// <summary>The ids of subscriptions that the node has received and that have not ended.</summary>
+    /// <summary>The IDs of the open subscriptions that have been sent to the node.</summary>
     public HashSet<string> Notified { get; } = new(StringComparer.Ordinal);
 }
 
 /// <summary>Decides whether the selected tasks can write more log lines.</summary>
 internal static class LogCompletion
 {
-    /// <summary>Gets whether all selected tasks have ended, and no other task can match the selector.</summary>
+    /// <summary>Checks whether all selected tasks have finished and no future task can match the selector.</summary>
     /// <param name="subscription">The subscription. Its <see cref="LogSubscription.ActiveTaskId"/> is updated.</param>
     /// <param name="state">The committed state.</param>
     /// <returns>True if no selected task can write more lines.</returns>

@@ -6,64 +6,64 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A deterministic state machine that processes committed changes, and works while this manager is the leader.</summary>
+/// <summary>A deterministic state machine that processes committed changes and is active while this manager is the leader.</summary>
 internal interface ILeaderMachine
 {
     /// <summary>
-    /// The kinds of objects whose changes start a step. Changes of other kinds are not always delivered. List a kind before the kinds that
-    /// refer to it.
+    /// The object kinds whose changes trigger a step. Changes to other kinds may not be delivered. List each kind before any that reference
+    /// it.
     /// </summary>
     IReadOnlyCollection<ObjectKind> Kinds { get; }
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     DateTimeOffset? NextTimer { get; }
 
-    /// <summary>The outputs. The runner executes them after each input.</summary>
+    /// <summary>Gets the pending outputs, which the runner executes after each input.</summary>
     MachineOutputs Outputs { get; }
 
-    /// <summary>This manager became the leader.</summary>
+    /// <summary>Called when this manager becomes the leader.</summary>
     void StartLeading(IStoreReader view, DateTimeOffset now);
 
-    /// <summary>This manager is no longer the leader.</summary>
+    /// <summary>Called when this manager loses leadership.</summary>
     void StopLeading();
 
-    /// <summary>This manager stops. By default, this is the same as <see cref="StopLeading"/>.</summary>
+    /// <summary>Called when this manager shuts down. The default implementation calls <see cref="StopLeading"/>.</summary>
     void Stop() => StopLeading();
 
     /// <summary>
-    /// Processes the complete state. Called once, before the other methods. Does nothing by default: a state machine that works only on the
-    /// leader reads the state in <see cref="StartLeading"/>.
+    /// Called once with the full state, before any other method. Does nothing by default, since leader-only state machines read the state
+    /// in <see cref="StartLeading"/>.
     /// </summary>
     void OnReset(IStoreReader view, DateTimeOffset now) { }
 
     /// <summary>Processes committed changes.</summary>
     /// <param name="view">The state after the changes.</param>
     /// <param name="changes">
-    /// The changes. Enumerate them only once, because they can be calculated during the enumeration. If the runner was too slow, they
-    /// contain each changed object only once.
+    /// The changes, which may be computed lazily, so enumerate them only once. If the runner fell behind, they are coalesced to one per
+    /// object.
     /// </param>
     void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now);
 
     /// <summary>Processes all timers that are due.</summary>
     void OnTimer(DateTimeOffset now);
 
-    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    /// <summary>Called when a write completes and the stream is ready for the next message.</summary>
     void OnDrained(long stream, DateTimeOffset now) { }
 
-    /// <summary>A stream ended.</summary>
+    /// <summary>Called when a stream closes.</summary>
     void OnStreamClosed(long stream, DateTimeOffset now) { }
 }
 
-/// <summary>Errors that the state machines of the leader return. Agents compare the texts, so do not change them.</summary>
+/// <summary>Errors returned by leader state machines. Agents match on the messages, so do not change them.</summary>
 internal static class LeaderErrors
 {
     /// <summary>This manager cannot serve the call.</summary>
     public static SwarmException NotLeader() =>
         new(SwarmErrorCode.NotLeader, "This manager is not the leader. Try another manager, or try again in a moment.");
 
-    /// <summary>The node has no session. It must register again.</summary>
+    /// <summary>The node has no session and must register again.</summary>
     public static SwarmException NotRegistered() => new(SwarmErrorCode.NotFound, SwarmKitTexts.NodeNotRegistered);
 
-    /// <summary>The session or the stream has ended. The node must connect again.</summary>
+    /// <summary>The session or stream was closed, and the node must reconnect.</summary>
     public static SwarmException MustDisconnect() => new(SwarmErrorCode.Aborted, "node must disconnect");
 }

@@ -11,18 +11,17 @@ using Swarm.Store.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Runs a deterministic state machine in one mailbox. The runner delivers committed changes, leadership changes and timers, and executes
-/// the outputs after each step. Each step first processes all committed changes. So callers who saw the result of a write always find that
-/// write here. If the runner was so slow that changes were lost, it delivers the differences between the last known state and the current
-/// state instead.
+/// Runs a deterministic state machine in a mailbox, feeding it committed changes, leadership changes and timers, and executing its outputs
+/// after each step. Every step catches up on committed changes first, so callers can read their own writes. If the runner falls behind and
+/// misses changes, it delivers a diff against the last known state instead.
 /// </summary>
 /// <remarks>
-/// Each service that works on the leader has this form: a state machine decides, and a runner runs it. The runner also owns the streams
-/// and the waiting calls of the service. The service converts calls to inputs, and executes the outputs that only it knows.
+/// Leader services share this structure: the state machine makes the decisions, the runner owns the streams and pending calls, and the
+/// service translates calls into inputs and executes service-specific outputs.
 /// </remarks>
 internal sealed class LeaderMachineRunner : IAsyncDisposable
 {
-    // One change can cause messages to thousands of nodes. Heartbeats must not wait in the mailbox behind all of them.
+    // One change can fan out to thousands of nodes. Send in batches so that heartbeats are not stuck behind them in the mailbox.
     private const int MaxStreamsAtOnce = 32;
 
     private readonly Queue<MachineOutput> _delayed = new();
@@ -46,11 +45,11 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     private bool _stopped;
 
     /// <summary>Creates a runner. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="mailbox">Runs all steps.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="mailbox">The mailbox that runs all steps.</param>
     /// <param name="machine">The state machine.</param>
-    /// <param name="logger">Receives errors. Null means no logs.</param>
-    /// <param name="execute">Executes an output that is not about a stream or a call.</param>
+    /// <param name="logger">The logger for errors, or null to disable logging.</param>
+    /// <param name="execute">Executes service-specific outputs.</param>
     public LeaderMachineRunner(
         StoreWriter writer,
         Mailbox mailbox,
@@ -71,27 +70,27 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// <summary>The mailbox that runs all steps.</summary>
     public Mailbox Mailbox { get; }
 
-    /// <summary>Called after the outputs of each step were executed.</summary>
+    /// <summary>Called after each step's outputs have been executed.</summary>
     public Action? AfterStep { get; init; }
 
-    /// <summary>Cancelled when the runner stops.</summary>
+    /// <summary>Canceled when the runner stops.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
     /// <summary>
-    /// Cancelled when the current leadership term ends or the runner stops. Work outside of the store must end then, because the next leader
-    /// can decide something else. Read this property in the mailbox, when the work starts.
+    /// Canceled when the current leadership term ends or the runner stops. Use it to cancel work outside the store, since the next leader
+    /// may decide differently. Capture it in the mailbox when the work starts.
     /// </summary>
     public CancellationToken Leading => _leading.Token;
 
-    /// <summary>True after the runner has stopped. Read this property in the mailbox.</summary>
+    /// <summary>Whether the runner has stopped. Read it only in the mailbox.</summary>
     public bool IsStopped => _stopped;
 
     private bool IsRunning => _feed is not null && !_stopped;
 
-    // Do not use the wall clock. If somebody changes it, heartbeats would seem to be missing.
+    // Use a monotonic clock, because a wall clock adjustment could look like missed heartbeats.
     private DateTimeOffset Now => _clock.Now;
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start()
     {
         _feed = _writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, _machine.Kinds);
@@ -100,7 +99,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         Mailbox.Post(() => UpdateLeadership(_writer.LeadingTerm, _writer.IsLeading));
     }
 
-    /// <summary>Runs one step of the state machine. Call this method only in the mailbox.</summary>
+    /// <summary>Runs one state machine step. Must be called in the mailbox.</summary>
     /// <exception cref="SwarmException">The runner is not running.</exception>
     public T Step<T>(Func<DateTimeOffset, T> input)
     {
@@ -127,12 +126,10 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Runs one step of the state machine. Does nothing while the runner is not running. Call this method only in the mailbox.
-    /// </summary>
+    /// <summary>Runs one state machine step, or does nothing if the runner is not running. Must be called in the mailbox.</summary>
     public void Step(Action<DateTimeOffset> input)
     {
-        // An executed output can report its result immediately. This input belongs to the current step, which also executes its outputs.
+        // An output can complete synchronously and reenter here. The enclosing step will execute any outputs that result.
         if (_stepping)
         {
             input(Now);
@@ -143,7 +140,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs one step for a caller who must know whether it ran. Call this method only in the mailbox.</summary>
+    /// <summary>Runs one step, or throws if the runner is not running. Must be called in the mailbox.</summary>
     /// <exception cref="SwarmException">The runner is not running.</exception>
     public void StepOrThrow(Action<DateTimeOffset> input) =>
         Step(now =>
@@ -152,10 +149,10 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
             return true;
         });
 
-    /// <summary>Returns a new number for a stream or a call. Call this method only in the mailbox.</summary>
+    /// <summary>Allocates an ID for a stream or call. Must be called in the mailbox.</summary>
     public long NextNumber() => ++_lastNumber;
 
-    /// <summary>Serves a stream until the state machine closes it or the call is cancelled. Can be called from any thread.</summary>
+    /// <summary>Serves a stream until the state machine closes it or the call is canceled. Can be called from any thread.</summary>
     public Task ServeAsync<T>(IServerStreamWriter<T> writer, Action<long, DateTimeOffset> open, CancellationToken cancellationToken) =>
         Mailbox.RunAsync(async () =>
         {
@@ -169,7 +166,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
                 {
                     while (messages.Reader.TryRead(out object? message))
                     {
-                        // Some transports do not accept a token here. All transports fail the write when the call ends.
+                        // Some transports do not accept a token here, but all of them fail the write when the call terminates.
                         await writer.WriteAsync((T)message, CancellationToken.None);
                         Step(now => _machine.OnDrained(number, now));
                     }
@@ -182,7 +179,9 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
             }
         });
 
-    /// <summary>Passes the requests of a stream to the state machine, and closes the stream at their end. Call this method only in the mailbox.</summary>
+    /// <summary>
+    /// Feeds incoming requests to the state machine, and closes the stream after the last one. Must be called in the mailbox.
+    /// </summary>
     public void StartReading<T>(
         long stream,
         IAsyncStreamReader<T> requests,
@@ -213,7 +212,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // A message of another node must not be able to stop this manager. So only its stream ends.
+            // Fail only this stream, so that a message from another node cannot bring down the manager.
             ManagerLog.StreamFailed(_logger, typeof(T).Name, e);
             Close(
                 stream,
@@ -230,18 +229,18 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
-            // The call has ended, or this manager is stopping.
+            // The call was terminated, or this manager is stopping.
             return false;
         }
     }
 
-    /// <summary>Closes a stream if it is still open. Call this method only in the mailbox.</summary>
+    /// <summary>Closes a stream if it is still open. Must be called in the mailbox.</summary>
     public void Close(long stream, SwarmException? reason) => _streams.GetValueOrDefault(stream)?.TryComplete(reason);
 
-    /// <summary>Waits until the state machine responds to a call. Call this method only in the mailbox.</summary>
-    /// <param name="number">The number of the call.</param>
-    /// <param name="input">Passes the call to the state machine. Null if the state machine already knows the call.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <summary>Waits for the state machine to respond to a call. Must be called in the mailbox.</summary>
+    /// <param name="number">The call ID.</param>
+    /// <param name="input">A callback that passes the call to the state machine, or null if it has already been passed.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task<T> WaitForResponseAsync<T>(long number, Action<long, DateTimeOffset>? input, CancellationToken cancellationToken)
         where T : class, new()
     {
@@ -265,7 +264,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         }
     }
 
-    /// <summary>Ends all calls that wait for a response. Can be called from any thread.</summary>
+    /// <summary>Fails all calls that are awaiting a response. Can be called from any thread.</summary>
     public Task FailCallsAsync(SwarmErrorCode code, string message) =>
         Mailbox.InvokeAsync(() =>
         {
@@ -281,7 +280,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     public void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended) =>
         Run(name, () => _writer.SubmitAsync(name, write, Stopping), ended);
 
-    /// <summary>Runs a write that can also go to another manager, then reports the result in the mailbox.</summary>
+    /// <summary>Runs a write that may be forwarded to another manager, then reports the result in the mailbox.</summary>
     public void Run(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended) =>
         Mailbox.Observe(RunAsync(name, write, ended));
 
@@ -306,7 +305,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // The write has a bug. No caller waits for it, so the error must be logged here. The store's writer has also logged the error.
+            // This is a bug in the write. No caller is awaiting it, so log it here as well as in the store writer.
             error = new SwarmException(SwarmErrorCode.Internal, e.Message, e);
             ManagerLog.WriteFailed(_logger, name, error);
         }
@@ -338,7 +337,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    // An output can cause an input immediately, and so more outputs.
+    // Loop, because an output can synchronously trigger an input that produces more outputs.
     private void ExecuteOutputs()
     {
         int streams = 0;

@@ -13,7 +13,7 @@ internal class MachineOutputs
     /// <summary>Writes a message to a stream. Each stream has at most one message in flight.</summary>
     public void Send<T>(long stream, T message) => Add(new MachineOutput.Send<T>(stream, message));
 
-    /// <summary>Closes a stream. A null error means success. Each stream gets a copy of the error, because each of them throws it.</summary>
+    /// <summary>Closes a stream, successfully if the error is null. The error is copied because each stream throws it separately.</summary>
     public void Close(long stream, SwarmException? error) =>
         Add(
             new MachineOutput.CloseStream(
@@ -22,11 +22,11 @@ internal class MachineOutputs
             )
         );
 
-    /// <summary>Responds to a call that waits. A null error means success.</summary>
+    /// <summary>Responds to a pending call. A null error means success.</summary>
     public void Respond(long request, SwarmException? error, object? response = null) =>
         Add(new MachineOutput.Respond(request, error, response));
 
-    /// <summary>Discards the outputs that were not taken.</summary>
+    /// <summary>Discards any pending outputs.</summary>
     public void Clear() => _outputs.Clear();
 
     /// <summary>Returns the outputs since the last call, and clears the list.</summary>
@@ -44,8 +44,8 @@ internal class MachineOutputs
 }
 
 /// <summary>
-/// An output of a state machine. <see cref="LeaderMachineRunner"/> executes the kinds in this record. The service of the state machine executes all
-/// other kinds.
+/// An action requested by a state machine. <see cref="LeaderMachineRunner"/> executes the types nested here, and the owning service
+/// executes the rest.
 /// </summary>
 internal abstract record MachineOutput
 {
@@ -61,9 +61,9 @@ internal abstract record MachineOutput
         public override object Content => Message!;
     }
 
-    /// <summary>Close a stream after all sent messages.</summary>
+    /// <summary>Close a stream after its queued messages are written.</summary>
     public sealed record CloseStream(long Stream, SwarmException? Reason) : MachineOutput;
 
-    /// <summary>Respond to a call. Without an error and a response, the caller receives an empty message.</summary>
+    /// <summary>Respond to a call. If both the error and the response are null, the caller receives an empty message.</summary>
     public sealed record Respond(long Request, SwarmException? Error, object? Response = null) : MachineOutput;
 }

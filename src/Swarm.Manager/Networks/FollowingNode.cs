@@ -8,17 +8,17 @@ using ItemKind = Swarm.Api.Ext.NetworkChange.ItemOneofCase;
 namespace Swarm.Manager;
 
 /// <summary>
-/// A node that follows the content of its networks, and the items that it must still receive. A change only marks an item. The message is
-/// created from the latest state. So a slow node needs at most one mark per item, regardless of the number of changes. Not thread-safe.
+/// Tracks a node subscribed to network updates and the items it has yet to receive. Changes only mark items dirty, and messages are built
+/// from the latest state, so a slow node's backlog is at most one entry per item. Not thread-safe.
 /// </summary>
-/// <param name="id">The id of the node.</param>
-/// <param name="stream">The number of its stream. 0 if the node must still connect.</param>
+/// <param name="id">The node ID.</param>
+/// <param name="stream">The stream ID, or 0 if the node has not connected yet.</param>
 internal sealed class FollowingNode(string id, long stream)
 {
     private readonly InsertionOrderSet<NetworkItemKey> _marked = new();
 
-    // The networks whose items are not sent completely yet, and the last item of the first of them that was sent. So the first state needs
-    // no marks.
+    // Networks not yet fully sent. Together with _lastSent, this is a cursor over the initial snapshot, so its items need not be marked
+    // dirty.
     private readonly Queue<string> _unsentNetworks = new();
     private readonly HashSet<NetworkItemKey> _drainingInFlight = [];
     private NetworkItemKey _lastSent;
@@ -26,34 +26,34 @@ internal sealed class FollowingNode(string id, long stream)
 
     public string Id => id;
 
-    /// <summary>The number of the stream. 0 if the node is not connected.</summary>
+    /// <summary>The stream ID, or 0 if the node is not connected.</summary>
     public long Stream => stream;
 
-    /// <summary>The ids of the networks in which the node has an address.</summary>
+    /// <summary>The IDs of the networks on which the node has an address.</summary>
     public SortedSet<string> Networks { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The number of the last message.</summary>
+    /// <summary>The sequence number of the last message.</summary>
     public ulong Number { get; private set; }
 
-    /// <summary>The time of the last message.</summary>
+    /// <summary>When the last message was sent.</summary>
     public DateTimeOffset LastSent { get; private set; }
 
-    /// <summary>True while the node applies a message.</summary>
+    /// <summary>True while the node is applying a message.</summary>
     public bool IsBusy { get; private set; }
 
-    /// <summary>True after the node has applied the complete state for the first time.</summary>
+    /// <summary>True once the node has applied its initial snapshot.</summary>
     public bool HasState { get; private set; }
 
-    /// <summary>True if the last message did not contain all changes. The next message is then sent without a delay.</summary>
+    /// <summary>True if the last message could not hold all changes, in which case the next is sent without delay.</summary>
     public bool HasMoreToSend => Number > 0 && !_isLastComplete;
 
     /// <summary>The number of items that may have changed.</summary>
     public int MarkedCount => _marked.Count;
 
-    /// <summary>Marks an item, because it may have changed for this node.</summary>
+    /// <summary>Marks an item dirty for this node.</summary>
     public void Mark(NetworkItemKey key) => _marked.Add(key);
 
-    /// <summary>Prepares the first message, which starts with all items in the networks of the node.</summary>
+    /// <summary>Queues the initial snapshot of all items on the node's networks.</summary>
     public void StartState()
     {
         foreach (string network in Networks)
@@ -62,17 +62,15 @@ internal sealed class FollowingNode(string id, long stream)
         }
     }
 
-    /// <summary>
-    /// Checks whether the node knows that a task will stop. Then it sends no new connections to the task.
-    /// </summary>
+    /// <summary>Checks whether the node knows that a task is draining and has stopped sending it new connections.</summary>
     public bool HasApplied(NetworkItemKey drainingTask) =>
         HasState && !_marked.Contains(drainingTask) && !_drainingInFlight.Contains(drainingTask);
 
-    /// <summary>Creates the next message. Items that do not fit into it stay marked.</summary>
-    /// <param name="content">All items.</param>
+    /// <summary>Builds the next message. Items that do not fit stay dirty.</summary>
+    /// <param name="content">The item index.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="drains">The tasks that will stop.</param>
-    /// <param name="maxBytes">The maximum size of the changes in bytes. The message contains at least one change, if there is any.</param>
+    /// <param name="drains">The draining tasks.</param>
+    /// <param name="maxBytes">The size limit for the changes, in bytes. The first change is included regardless of size.</param>
     public EncodedNetworkChanges TakeMessage(
         NetworkItemIndex content,
         IStoreReader view,
@@ -92,7 +90,7 @@ internal sealed class FollowingNode(string id, long stream)
         return message;
     }
 
-    /// <summary>The node has applied the last message.</summary>
+    /// <summary>Records that the node has applied the last message.</summary>
     public void OnApplied()
     {
         IsBusy = false;
@@ -106,7 +104,7 @@ internal sealed class FollowingNode(string id, long stream)
         {
             foreach (NetworkItemKey key in content.Find(network, _lastSent))
             {
-                // An item in several networks of this node is sent with the first of them.
+                // An item on several of this node's networks is sent only with the first.
                 if (
                     content.Get(key) is { } item
                     && item.Networks.FirstOrDefault(Networks.Contains) == network
@@ -167,7 +165,7 @@ internal sealed class FollowingNode(string id, long stream)
 
     private sealed class Page(int maxBytes)
     {
-        // The maximum size of the tag and the length of one change.
+        // The maximum size of a change's protobuf tag and length prefix.
         private const int ChangeOverhead = 6;
 
         private int _bytes;

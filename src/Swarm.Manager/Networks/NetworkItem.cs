@@ -9,32 +9,32 @@ using State = Swarm.Api.Ext.NetworkTask.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// A task, service or node as other nodes receive it. It contains only addresses in networks that the receiver has, too. All nodes that
-/// have the same networks share the encoded bytes. Not thread-safe.
+/// A task, service or node in the form sent to other nodes. Recipients see only addresses on networks they belong to, and those with the
+/// same networks share the encoded bytes. Not thread-safe.
 /// </summary>
 internal sealed class NetworkItem
 {
     private readonly NetworkChange _content;
 
-    // The ids of the networks that a receiver shares with the item → the encoded item.
+    // Cached encodings, keyed by the IDs of the networks that the recipient shares with the item.
     private readonly Dictionary<string, ByteString> _partial = new(StringComparer.Ordinal);
     private ByteString? _complete;
 
     /// <summary>Creates an item.</summary>
-    /// <param name="content">The item with all its addresses. Do not change it after the call.</param>
+    /// <param name="content">The item with all its addresses. Do not modify it afterward.</param>
     public NetworkItem(NetworkChange content)
     {
         _content = content;
         Networks = [.. AddressesOf(content).Select(static a => a.NetworkId).Distinct().Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>The ids of the networks in which the item has addresses, in order.</summary>
+    /// <summary>The sorted IDs of the networks on which the item has addresses.</summary>
     public IReadOnlyList<string> Networks { get; }
 
-    /// <summary>The node that runs the task. Empty for other items.</summary>
+    /// <summary>The ID of the node running the task, or empty if the item is not a task.</summary>
     public string TaskNodeId => _content.Task?.NodeId ?? "";
 
-    /// <summary>True for a task that will stop, so that it must get no new connections.</summary>
+    /// <summary>True for a task that is about to stop and must not receive new connections.</summary>
     public bool IsDraining => _content.Task?.State == State.Draining;
 
     public static ByteString EncodeRemoval(NetworkItemKey key)
@@ -59,7 +59,7 @@ internal sealed class NetworkItem
         return change.ToByteString();
     }
 
-    /// <summary>Checks whether another version of the item is the same for all nodes.</summary>
+    /// <summary>Checks whether another version of the item has identical content.</summary>
     public bool HasSameContent(NetworkItem other) => _content.Equals(other._content);
 
     /// <summary>Encodes the item for a node.</summary>
@@ -80,7 +80,9 @@ internal sealed class NetworkItem
         return encoded;
     }
 
-    /// <summary>Encodes a task for its own node, after no other node sends new connections to the task.</summary>
+    /// <summary>
+    /// Encodes a task as drained, telling the node that runs it that other nodes have stopped sending it new connections.
+    /// </summary>
     public ByteString EncodeDrained(IReadOnlySet<string> networks)
     {
         NetworkChange change = Select(networks);
@@ -112,9 +114,9 @@ internal sealed class NetworkItem
     }
 }
 
-/// <summary>The key of an item that nodes receive about their networks.</summary>
+/// <summary>Identifies an item in the network state sent to nodes.</summary>
 /// <param name="Kind">The kind: network, node, task or service.</param>
-/// <param name="Id">The id of the object.</param>
+/// <param name="Id">The object ID.</param>
 internal readonly record struct NetworkItemKey(ItemKind Kind, string Id) : IComparable<NetworkItemKey>
 {
     public int CompareTo(NetworkItemKey other)

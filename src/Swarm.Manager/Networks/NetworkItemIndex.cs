@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager;
 
-/// <summary>The tasks, services and nodes with addresses in networks. Finds them by network. Not thread-safe.</summary>
+/// <summary>Indexes tasks, services and nodes by the networks on which they have addresses. Not thread-safe.</summary>
 internal sealed class NetworkItemIndex
 {
     private static readonly NetworkItemKey Last = new((Api.Ext.NetworkChange.ItemOneofCase)int.MaxValue, "");
@@ -9,20 +9,20 @@ internal sealed class NetworkItemIndex
     private readonly Dictionary<NetworkItemKey, NetworkItem> _items = [];
     private readonly Dictionary<string, SortedSet<NetworkItemKey>> _byNetwork = new(StringComparer.Ordinal);
 
-    /// <summary>Returns an item. Null if it does not exist.</summary>
+    /// <summary>Returns an item, or null if it does not exist.</summary>
     public NetworkItem? Get(NetworkItemKey key) => _items.GetValueOrDefault(key);
 
     /// <summary>Returns the items in a network, in order.</summary>
-    /// <param name="network">The id of the network.</param>
-    /// <param name="after">Returns only the items after this key. Default: all items.</param>
+    /// <param name="network">The network ID.</param>
+    /// <param name="after">The key to start after. By default, all items are returned.</param>
     public IEnumerable<NetworkItemKey> Find(string network, NetworkItemKey after = default) =>
         _byNetwork.TryGetValue(network, out SortedSet<NetworkItemKey>? keys)
             ? keys.GetViewBetween(after, Last).Where(key => key != after)
             : [];
 
     /// <summary>Sets, replaces or removes an item.</summary>
-    /// <param name="item">The item. Null removes it.</param>
-    /// <returns>The ids of the networks whose nodes must receive the change. Empty if nothing has changed.</returns>
+    /// <param name="item">The item, or null to remove it.</param>
+    /// <returns>The IDs of the affected networks, or an empty list if nothing changed.</returns>
     public IReadOnlyList<string> Set(NetworkItemKey key, NetworkItem? item)
     {
         NetworkItem? before = _items.GetValueOrDefault(key);

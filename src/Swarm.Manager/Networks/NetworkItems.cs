@@ -9,13 +9,13 @@ using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>Creates the items that nodes receive about their networks from stored objects.</summary>
+/// <summary>Converts stored objects to the network items sent to nodes.</summary>
 internal static class NetworkItems
 {
-    /// <summary>Creates the item of a node.</summary>
+    /// <summary>Creates the item for a node.</summary>
     /// <returns>
-    /// The item. Null if the node has no address in a network, or never connected to a manager. Null also for Docker Engines: they answer only
-    /// members of their gossip protocol, and these receive the endpoints of the engines with that protocol.
+    /// The item, or null if the node has no network address, has never connected to a manager, or is a Docker Engine. Engines respond only
+    /// to gossip members, which learn their endpoints through gossip.
     /// </returns>
     public static NetworkItem? Create(Node? node)
     {
@@ -34,8 +34,8 @@ internal static class NetworkItems
         return new NetworkItem(new NetworkChange { Host = host });
     }
 
-    /// <summary>Creates the item of a service.</summary>
-    /// <returns>The item. Null if the service has no addresses, and no name in any network.</returns>
+    /// <summary>Creates the item for a service.</summary>
+    /// <returns>The item, or null if the service has neither an address nor a DNS name on any network.</returns>
     public static NetworkItem? Create(Service? service)
     {
         if (service?.Spec is not { } spec)
@@ -73,11 +73,11 @@ internal static class NetworkItems
         return new NetworkItem(new NetworkChange { Service = item });
     }
 
-    /// <summary>Creates the item of a task.</summary>
+    /// <summary>Creates the item for a task.</summary>
     /// <param name="task">The task, or null.</param>
-    /// <param name="node">The node of the task. Null if it does not exist.</param>
-    /// <param name="isStopping">Whether the node reported that it stops the task.</param>
-    /// <returns>The item. Null if the task has no addresses, no node yet, runs on a Docker Engine, or if its work has ended.</returns>
+    /// <param name="node">The task's node, or null if it does not exist.</param>
+    /// <param name="isStopping">Whether the node has reported that it is stopping the task.</param>
+    /// <returns>The item, or null if the task has no addresses, is unassigned, runs on a Docker Engine, or has stopped.</returns>
     public static NetworkItem? Create(ClusterTask? task, Node? node, bool isStopping = false)
     {
         if (
@@ -120,7 +120,7 @@ internal static class NetworkItems
     /// <summary>Checks whether an attachment has an address in a network that spans several nodes.</summary>
     public static bool HasAddresses(NetworkAttachment attachment) => attachment.Network is not null && attachment.Addresses.Count > 0;
 
-    /// <summary>Checks whether users can attach containers to a network, so that each node needs its definition.</summary>
+    /// <summary>Checks whether a network is attachable, in which case every node needs its definition.</summary>
     public static bool IsOffered(Network network) => network is { Spec.Attachable: true, DriverState: not null, PendingDelete: false };
 
     private static State GetState(ClusterTask task, Node node, bool isStopping)

@@ -3,30 +3,30 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Options for the streams on which nodes receive the content of their networks: tasks, services and other nodes.</summary>
+/// <summary>Options for the streams that tell each node about the tasks, services and other nodes on its networks.</summary>
 internal sealed class NetworkStreamOptions
 {
-    /// <summary>The minimum time between two messages to one node. A change is sent immediately if the last message is older.</summary>
+    /// <summary>The minimum interval between messages to a node. Once it has elapsed, the next change is sent immediately.</summary>
     internal static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// The maximum size of a message in bytes. A single larger change has its own message. Range: 64 KiB to 3 MiB. Default: 1 MiB.
+    /// Gets or sets the maximum message size in bytes, from 64 KiB to 3 MiB. An oversized change is sent by itself. The default is 1 MiB.
     /// </summary>
     public int MessageBytes { get; set; } = 1024 * 1024;
 
     /// <summary>
-    /// The maximum number of changed items that wait for one slow node. After that, its stream ends, and the node reads the complete state
-    /// again. Minimum: 1. Default: 100,000.
+    /// Gets or sets how many changed items can be pending for a slow node before its stream is closed, forcing a full resync. Must be at
+    /// least 1. The default is 100,000.
     /// </summary>
     public int MaxPendingItems { get; set; } = 100_000;
 
     /// <summary>
-    /// The time that a node can take to connect again after its stream has ended, or after a change of leader. During this time, a task
-    /// that stops also waits for this node, because the node may still send new connections to the task. Minimum: 0. Default: 3 s.
+    /// Gets or sets how long a node has to reconnect after its stream closes or the leader changes. Draining tasks wait for the node during
+    /// this time, because it may still send them new connections. Must not be negative. The default is 3 seconds.
     /// </summary>
     public TimeSpan NodeConnectTimeout { get; set; } = TimeSpan.FromSeconds(3);
 
-    /// <summary>Checks the values.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     internal void Validate()
     {

@@ -9,8 +9,8 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Numbers about the streams on which a manager sends nodes the content of their networks. Only the leader has streams.</summary>
-/// <param name="FollowingNodes">The number of nodes with an open stream now.</param>
-/// <param name="ChangesSent">The number of changes that were sent to nodes since the start of this manager.</param>
+/// <summary>Statistics for the streams that send network state to nodes. Only the leader has open streams.</summary>
+/// <param name="FollowingNodes">The number of nodes that currently have an open stream.</param>
+/// <param name="ChangesSent">The number of changes sent to nodes since this manager started.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct NetworkStreamStatistics(int FollowingNodes, long ChangesSent);

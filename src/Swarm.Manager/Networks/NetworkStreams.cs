@@ -7,29 +7,29 @@ using ItemKind = Swarm.Api.Ext.NetworkChange.ItemOneofCase;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The streams on which nodes receive the content of their networks. A change only marks an item for the nodes in its networks.
-/// <see cref="Flush(IStoreReader, DateTimeOffset)"/> then sends the latest state. Each node has at most one message in flight.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// Manages the streams that send network state to nodes. A change marks an item dirty for the nodes on its networks, and
+/// <see cref="Flush(IStoreReader, DateTimeOffset)"/> sends its latest state. Each node has at most one message in flight. Deterministic,
+/// with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="content">All items. The owner changes them before it calls this class.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="content">The item index, which the caller updates before reporting a change.</param>
 internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIndex content)
 {
     private static readonly Comparer<FollowingNode> ById = Comparer<FollowingNode>.Create(
         static (a, b) => string.CompareOrdinal(a.Id, b.Id)
     );
 
-    // Connected nodes, and nodes that must still connect.
+    // Nodes that are connected or expected to connect.
     private readonly SortedDictionary<string, FollowingNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<long, FollowingNode> _byStream = [];
     private readonly Dictionary<string, SortedSet<FollowingNode>> _byNetwork = new(StringComparer.Ordinal);
     private readonly TaskDrains _drains = new();
 
-    // The key of a timer is the node id: the next message of a connected node, or the end of the time to connect.
+    // Keyed by node ID. Holds a connected node's next send time, or a disconnected node's reconnect deadline.
     private readonly TimerQueue<string> _timers = new();
     private readonly InsertionOrderSet<string> _markedNodes = new();
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
 
     /// <summary>The number of open streams.</summary>
@@ -40,9 +40,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
 
     public MachineOutputs Outputs { get; } = new();
 
-    /// <summary>
-    /// Waits for a node that may connect soon. Until then, it may still send new connections to a task that stops.
-    /// </summary>
+    /// <summary>Tracks a node that is expected to connect, since until then it may still send new connections to draining tasks.</summary>
     public void Expect(Node node, DateTimeOffset now)
     {
         if (node.Status?.State != Api.NodeStatus.Types.State.Down)
@@ -52,7 +50,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>Opens the stream of a node, and closes its previous stream. The node receives the complete state.</summary>
+    /// <summary>Opens a node's stream, replacing any previous one, and sends a full snapshot.</summary>
     public void Open(long number, Node node, IStoreReader view, DateTimeOffset now)
     {
         Disconnect(node.Id, LeaderErrors.MustDisconnect());
@@ -68,7 +66,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         Flush(opened, view, now);
     }
 
-    /// <summary>Closes the stream of a node that does not connect again soon.</summary>
+    /// <summary>Closes the stream of a node that is not expected to reconnect soon.</summary>
     public void Close(string nodeId, SwarmException error)
     {
         Disconnect(nodeId, error);
@@ -85,7 +83,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>A stream ended. Does nothing if the stream does not belong to this class.</summary>
+    /// <summary>Handles a closed stream by giving its node time to reconnect. Unknown streams are ignored.</summary>
     public void OnStreamClosed(long number, DateTimeOffset now)
     {
         if (_byStream.Remove(number, out FollowingNode? node))
@@ -97,9 +95,9 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>A node has applied a message.</summary>
-    /// <param name="number">The number of the stream.</param>
-    /// <param name="applied">The number of the message.</param>
+    /// <summary>Handles a node's acknowledgment that it has applied a message.</summary>
+    /// <param name="number">The stream ID.</param>
+    /// <param name="applied">The message's sequence number.</param>
     /// <param name="view">The latest state.</param>
     public void OnApplied(long number, ulong applied, IStoreReader view, DateTimeOffset now)
     {
@@ -112,8 +110,8 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>An item has changed.</summary>
-    /// <param name="key">The key of the item.</param>
+    /// <summary>Queues a changed item for the affected nodes.</summary>
+    /// <param name="key">The item's key.</param>
     /// <param name="networks">The networks whose nodes must receive the change.</param>
     public void OnItemChanged(NetworkItemKey key, IReadOnlyList<string> networks)
     {
@@ -139,7 +137,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>A network has changed. Nodes need its definition if they use it, or if users can attach containers to it.</summary>
+    /// <summary>Queues a changed network for the nodes that use it, or for all nodes if it is attachable.</summary>
     public void OnNetworkChanged(Network? before, Network? after)
     {
         string id = (after ?? before!).Id;
@@ -150,7 +148,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>The networks or the addresses of a node have changed.</summary>
+    /// <summary>Handles a change to a node's networks or addresses.</summary>
     public void OnAttachmentsChanged(Node before, Node after)
     {
         if (!_nodes.TryGetValue(after.Id, out FollowingNode? node))
@@ -178,7 +176,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    /// <summary>Sends the marked changes, or sets timers to send them later.</summary>
+    /// <summary>Sends pending changes, or schedules them for later.</summary>
     public void Flush(IStoreReader view, DateTimeOffset now) =>
         _markedNodes.RemoveWhere(nodeId =>
         {
@@ -247,7 +245,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    // Sends changes immediately if the last message was sent long enough ago. Otherwise it waits for more changes.
+    // Sends immediately if the batch delay has elapsed; otherwise, lets more changes accumulate.
     private void Flush(FollowingNode node, IStoreReader view, DateTimeOffset now)
     {
         if (node.Stream == 0)
@@ -257,7 +255,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
 
         if (node.MarkedCount > options.MaxPendingItems && node.Number > 0)
         {
-            // The node connects again. The first state needs no marks.
+            // The node will reconnect and get a snapshot, which needs no per-item tracking.
             Outputs.Close(
                 node.Stream,
                 new SwarmException(
@@ -300,7 +298,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     // Finds a node that may still send new connections to a task. If there is none, the task's node is notified.
     private void CheckDrain(NetworkItemKey key, NetworkItem task, FollowingNode? first = null)
     {
-        // Nodes often respond in the order of their ids. So the search continues at the node that has just responded.
+        // Nodes often acknowledge in ID order, so resume the search from the one that just did.
         string? Find(FollowingNode? start) =>
             task
                 .Networks.Select(network => GetNodesFrom(network, start).FirstOrDefault(node => !node.HasApplied(key))?.Id)

@@ -8,8 +8,8 @@ using ItemKind = Swarm.Api.Ext.NetworkChange.ItemOneofCase;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that sends each node the content of its networks. It converts stored objects to items, and passes their
-/// changes to <see cref="NetworkStreams"/>. All state belongs to one leadership term of this manager. Not thread-safe.
+/// The deterministic state machine that sends each node the state of its networks. It converts stored objects to items and passes changes
+/// to <see cref="NetworkStreams"/>. Its state is scoped to one leadership term. Not thread-safe.
 /// </summary>
 internal sealed class NetworksMachine : ILeaderMachine
 {
@@ -20,18 +20,18 @@ internal sealed class NetworksMachine : ILeaderMachine
     private readonly HashSet<string> _stopping = new(StringComparer.Ordinal);
     private IStoreReader? _view;
 
-    /// <summary>Creates the state machine of a manager that is not the leader yet.</summary>
-    /// <param name="options">Settings. They must be valid.</param>
+    /// <summary>Creates the state machine, which stays idle until this manager becomes the leader.</summary>
+    /// <param name="options">The validated options.</param>
     public NetworksMachine(NetworkStreamOptions options) => _streams = new NetworkStreams(options, _content);
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Network, ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
 
     public DateTimeOffset? NextTimer => _streams.NextTimer;
 
-    /// <summary>The number of nodes that follow their networks.</summary>
+    /// <summary>The number of nodes subscribed to network updates.</summary>
     public int FollowingNodes => _streams.Count;
 
-    /// <summary>The number of changes that were sent to nodes, in all leadership terms of this manager.</summary>
+    /// <summary>The total number of changes this manager has sent to nodes, across leadership terms.</summary>
     public long ChangesSent => _streams.ChangesSent;
 
     public MachineOutputs Outputs => _streams.Outputs;
@@ -86,7 +86,7 @@ internal sealed class NetworksMachine : ILeaderMachine
                 case Service service:
                     Set(new NetworkItemKey(ItemKind.Service, service.Id), NetworkItems.Create((Service?)change.New));
                     break;
-                // Most tasks have no networks. Their changes must cost as little as possible.
+                // Most tasks have no networks, so skip them cheaply.
                 case ClusterTask task when HasNetworks(change.Old) || HasNetworks(change.New):
                     SetTask(task.Id, (ClusterTask?)change.New, view);
                     break;
@@ -104,9 +104,9 @@ internal sealed class NetworksMachine : ILeaderMachine
         }
     }
 
-    /// <summary>Opens the stream of a node. Its session must be valid.</summary>
-    /// <param name="stream">The number of the stream. Greater than zero.</param>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
+    /// <summary>Opens a stream for a node, which must have a valid session.</summary>
+    /// <param name="stream">The stream ID. Must be positive.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
     /// <exception cref="SwarmException">This manager is not the leader, or the node does not exist.</exception>
     public void Open(long stream, string nodeId, DateTimeOffset now)
     {
@@ -114,7 +114,7 @@ internal sealed class NetworksMachine : ILeaderMachine
         _streams.Open(stream, view.Get<Node>(nodeId) ?? throw LeaderErrors.NotRegistered(), view, now);
     }
 
-    /// <summary>A node has applied a message. The next message follows after this acknowledgement, not after the write.</summary>
+    /// <summary>Handles a node's acknowledgment. The next message waits for this, not just for the write to complete.</summary>
     public void OnApplied(long stream, ulong message, DateTimeOffset now)
     {
         if (_view is { } view)
@@ -124,10 +124,10 @@ internal sealed class NetworksMachine : ILeaderMachine
     }
 
     /// <summary>
-    /// Sets the tasks that a node stops. All nodes then stop to send new connections to them, also if no manager requested the stop.
+    /// Sets the tasks that a node is stopping, so that all nodes stop sending them new connections, even if no manager requested the stop.
     /// </summary>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="taskIds">All such tasks. Tasks of other nodes are ignored.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="taskIds">The full set of stopping tasks. Tasks on other nodes are ignored.</param>
     public void SetStopping(string nodeId, IEnumerable<string> taskIds, DateTimeOffset now)
     {
         if (_view is not { } view)
@@ -158,7 +158,7 @@ internal sealed class NetworksMachine : ILeaderMachine
         _streams.Flush(view, now);
     }
 
-    /// <summary>A stream ended.</summary>
+    /// <summary>Handles a closed stream.</summary>
     public void OnStreamClosed(long stream, DateTimeOffset now) => _streams.OnStreamClosed(stream, now);
 
     private void OnNodeChanged(Node? before, Node? after, string nodeId, IStoreReader view)

@@ -11,12 +11,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that sends each node the content of its networks: tasks, services and other nodes. Docker Engines do not call it. It
-/// runs a deterministic state machine in its mailbox. Thread-safe.
+/// The gRPC service that tells each node about the tasks, services and other nodes on its networks, backed by a deterministic state machine
+/// in its mailbox. Not used by Docker Engines. Thread-safe.
 /// </summary>
 internal sealed class NetworksService : IAsyncDisposable, IStartable
 {
-    /// <summary>The name of this feature in the list of a manager's features.</summary>
+    /// <summary>This feature's name in a manager's feature list.</summary>
     public const string Feature = "networks";
 
     private readonly DispatcherService _dispatcher;
@@ -26,11 +26,11 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     private long _changesSent;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="dispatcher">The dispatcher, which knows the sessions of the nodes.</param>
-    /// <param name="options">Settings of the service. The constructor checks them.</param>
-    /// <param name="mailbox">Runs the work of the service.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="dispatcher">The dispatcher, used to validate node sessions.</param>
+    /// <param name="options">The options, which the constructor validates.</param>
+    /// <param name="mailbox">The mailbox the service runs in.</param>
+    /// <param name="logger">An optional logger for errors.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public NetworksService(
         StoreWriter writer,
@@ -47,10 +47,10 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger) { AfterStep = UpdateStatistics };
     }
 
-    /// <summary>Gets the numbers of streams and changes.</summary>
+    /// <summary>Gets the current stream statistics.</summary>
     public NetworkStreamStatistics Statistics => new(Volatile.Read(ref _followingNodes), Volatile.Read(ref _changesSent));
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public ServerServiceDefinition Bind() =>
@@ -63,7 +63,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    /// <summary>Serves one node until the token is cancelled.</summary>
+    /// <summary>Streams network updates to a node until the token is canceled.</summary>
     public async Task FollowAsync(
         IAsyncStreamReader<FollowNetworksRequest> requests,
         IServerStreamWriter<EncodedNetworkChanges> responses,
@@ -79,7 +79,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
 
         FollowNetworksRequest first = requests.Current;
 
-        // The leader does not know the sessions of other managers. The certificate proves the identity in both cases.
+        // The leader cannot validate sessions held by other managers. Either way, the certificate authenticates the caller.
         if (!ForwardedIdentity.IsForwarded(context.RequestHeaders))
         {
             await _dispatcher.CheckSessionAsync(nodeId, first.SessionId);
@@ -117,8 +117,8 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
 }
 
 /// <summary>
-/// The gRPC methods of <c>swarm.ext.v1.Networks</c> with responses that are already encoded. So one change is encoded once for all nodes.
-/// Managers that forward a call to the leader do not decode it either.
+/// Defines the <c>swarm.ext.v1.Networks</c> gRPC methods with pre-encoded responses, so that a change is encoded once for all nodes and
+/// forwarding managers need not decode it.
 /// </summary>
 internal static class NetworkMethods
 {

@@ -11,15 +11,14 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The service with which a node attaches containers of its users to networks of the cluster, for example after
-/// <c>docker run --network NAME</c>. An attachment is a task without a service. The allocator gives it an address, and the node receives
-/// the task. Thread-safe.
+/// The service that nodes call to attach standalone containers to cluster networks, as with <c>docker run --network NAME</c>. An attachment
+/// is a task with no service, which is allocated an address and sent to the node. Thread-safe.
 /// </summary>
-/// <param name="writer">The writer of the store.</param>
-/// <param name="maxAttachments">The maximum number of attachments of one node.</param>
+/// <param name="writer">The store writer.</param>
+/// <param name="maxAttachments">The maximum number of attachments per node.</param>
 internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttachments) : ResourceAllocator.ResourceAllocatorBase
 {
-    // Each task of the node contains the request. A request with some addresses and aliases is much smaller.
+    // The request is stored in the attachment task, so cap its size. A typical one with a few addresses and aliases is far smaller.
     private const int MaxRequestBytes = 16 * 1024;
 
     public override Task<AttachNetworkResponse> AttachNetwork(AttachNetworkRequest request, ServerCallContext context)
@@ -50,7 +49,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             "DetachNetwork",
             tx =>
             {
-                // A node must not delete its other tasks.
+                // Nodes may delete only attachment tasks.
                 ClusterTask? task = tx.Get<ClusterTask>(request.AttachmentId);
                 Require(task?.Spec?.Attachment is not null, SwarmErrorCode.NotFound, $"attachment {request.AttachmentId} not found");
                 Require(
@@ -119,8 +118,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         }
     }
 
-    // A node can attach a container only while as many addresses stay free for others. So no node can take all addresses.
-    // In a cluster with one node, there are no others.
+    // To keep one node from exhausting the network, it can attach only while it holds fewer addresses than remain free. Single-node
+    // clusters are exempt.
     private static void RequireShare(IStoreTransaction tx, Network network, string nodeId)
     {
         int bits = network
@@ -148,7 +147,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
     private static bool IsIn(ClusterTask task, string networkId) =>
         task.Spec?.Attachment is not null && task.HoldsResources() && task.Spec.Networks.Any(n => n.Target == networkId);
 
-    // Engines detach their containers. After a failure, some ended attachments can remain. Remove them only if the node needs their place.
+    // Engines normally detach their containers, but a failure can leave stale attachments. Remove those only when the node hits its limit.
     private void MakeRoom(IStoreTransaction tx, string nodeId)
     {
         ClusterTask[] attachments = [.. tx.TasksByServiceAndNode("", nodeId).Where(static t => !TaskSettings.IsStandalone(t))];

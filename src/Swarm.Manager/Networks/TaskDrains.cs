@@ -2,23 +2,23 @@
 namespace Swarm.Manager;
 
 /// <summary>
-/// The tasks that will stop. A task is drained when no node sends new connections to it. Until then, this class knows one node for which it
-/// waits. So each acknowledgement causes work only for the tasks that wait for this node. Not thread-safe.
+/// Tracks draining tasks until no node is sending them new connections. Each task waits on one node at a time, so an acknowledgment
+/// rechecks only the tasks waiting on that node. Not thread-safe.
 /// </summary>
 internal sealed class TaskDrains
 {
-    // Task → the node for which it waits. Empty if the task is drained.
+    // Maps each task to the node it is waiting on, or to an empty string once drained.
     private readonly Dictionary<string, string> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SortedSet<string>> _byNode = new(StringComparer.Ordinal);
 
-    /// <summary>Checks whether this class knows a task.</summary>
+    /// <summary>Checks whether a task is being tracked.</summary>
     public bool Contains(string taskId) => _tasks.ContainsKey(taskId);
 
-    /// <summary>Checks whether no node sends new connections to a task.</summary>
+    /// <summary>Checks whether all nodes have stopped sending new connections to a task.</summary>
     public bool IsDrained(string taskId) => _tasks.TryGetValue(taskId, out string? nodeId) && nodeId.Length == 0;
 
-    /// <summary>Sets the node for which a task waits.</summary>
-    /// <param name="nodeId">The node. Empty if the task is drained.</param>
+    /// <summary>Sets the node that a task is waiting on.</summary>
+    /// <param name="nodeId">The node ID, or empty if the task is drained.</param>
     public void Set(string taskId, string nodeId)
     {
         Remove(taskId);
@@ -37,7 +37,7 @@ internal sealed class TaskDrains
         waiting.Add(taskId);
     }
 
-    /// <summary>Removes a task that has ended, or that will not stop.</summary>
+    /// <summary>Removes a task that has stopped or is no longer draining.</summary>
     public void Remove(string taskId)
     {
         if (_tasks.Remove(taskId, out string? nodeId) && _byNode.TryGetValue(nodeId, out SortedSet<string>? waiting))
@@ -50,7 +50,7 @@ internal sealed class TaskDrains
         }
     }
 
-    /// <summary>Returns the tasks that wait for a node, in order.</summary>
+    /// <summary>Returns the sorted IDs of the tasks waiting on a node.</summary>
     public IReadOnlyList<string> WaitingFor(string nodeId) =>
         _byNode.TryGetValue(nodeId, out SortedSet<string>? waiting) ? [.. waiting] : [];
 

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Requests of clients that nodes execute: task streams, measurements and images.</summary>
+/// <summary>Handles client requests that run on nodes: task streams, resource usage and image operations.</summary>
 internal sealed class NodeRequestFeature : BuiltInFeature
 {
     public TaskStreamService? Streams { get; private set; }

@@ -10,8 +10,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that sends requests of clients to nodes. It knows which nodes are connected, and limits the time that a
-/// client waits for a node. It does not carry image data. Works only on the leader. Not thread-safe.
+/// The deterministic state machine that routes client requests to nodes. It tracks connected nodes and enforces timeouts, but does not
+/// carry image data. Active only on the leader. Not thread-safe.
 /// </summary>
 internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, IIdGenerator ids) : ILeaderMachine
 {
@@ -37,7 +37,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         _view = view;
     }
 
-    /// <summary>This manager is no longer the leader. Fails all requests and closes all streams.</summary>
+    /// <summary>Fails all requests and closes all streams when this manager loses leadership.</summary>
     public void StopLeading()
     {
         foreach (ImageCall call in _calls.Values)
@@ -76,7 +76,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         }
     }
 
-    /// <summary>A node opened its stream. Closes an older stream of the same node.</summary>
+    /// <summary>Registers a node's stream, closing its previous one if there is one.</summary>
     public void Follow(long stream, string nodeId, DateTimeOffset now, bool hasScaledServices = false)
     {
         if (_view is null)
@@ -107,14 +107,14 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         Flush(node);
     }
 
-    /// <summary>Sends the list of the services that scale to all nodes.</summary>
-    /// <param name="list">The list. Null if it is not known. Then the nodes keep their lists.</param>
+    /// <summary>Sends the list of autoscaled services to all nodes.</summary>
+    /// <param name="list">The list, or null if it is unknown, in which case nodes keep their current lists.</param>
     public void SetScaledServices(ScaledServices? list)
     {
         _scaled = list;
         _scaledForWorkers = list?.Clone();
 
-        // Only managers read a URL, and it can contain a token.
+        // Hide metrics URLs from workers. Only managers poll them, and they may contain tokens.
         foreach (ScaledService service in _scaledForWorkers?.Services ?? [])
         {
             if (service.MetricsEndpoint.Length > 0 && !ScalingSettings.IsEndpointInTasks(service.MetricsEndpoint))
@@ -144,8 +144,8 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         return call.Id;
     }
 
-    /// <summary>A node has dialed in to serve a request.</summary>
-    /// <exception cref="SwarmException">The client has ended its call, or the request was for another node.</exception>
+    /// <summary>Records that a node has dialed in to serve a request.</summary>
+    /// <exception cref="SwarmException">The client's call is no longer active, or the request was for another node.</exception>
     public void ConnectCall(string callId, string nodeId)
     {
         if (!_calls.TryGetValue(callId, out ImageCall? call) || call.NodeId != nodeId || call.State != ImageCallState.Requested)
@@ -157,14 +157,14 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         _callLimits.Cancel(callId);
     }
 
-    /// <summary>The call of a client ended. Does nothing if the call is unknown.</summary>
+    /// <summary>Removes a completed client call. Unknown calls are ignored.</summary>
     public void EndCall(string callId)
     {
         _calls.Remove(callId);
         _callLimits.Cancel(callId);
     }
 
-    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    /// <summary>Marks a stream as ready for the next message after a write completes.</summary>
     public void OnDrained(long stream, DateTimeOffset now)
     {
         if (_nodeStreams.TryGetValue(stream, out RequestedNode? node))
@@ -178,12 +178,12 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         }
     }
 
-    /// <summary>The stream of a node or a reader ended.</summary>
+    /// <summary>Cleans up after a node or reader stream closes.</summary>
     public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         if (_nodeStreams.Remove(stream, out RequestedNode? node))
         {
-            // Requests in progress have separate streams. Other requests are sent again if the node connects in time.
+            // In-progress requests use separate streams. Unsent ones are requeued if the node reconnects in time.
             _nodes.Remove(node.Id);
         }
         else if (_usageReaders.Remove(stream))
@@ -257,7 +257,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
 /// <summary>A connected node that receives requests.</summary>
 internal sealed class RequestedNode(long stream, string id)
 {
-    /// <summary>The number of the node's stream.</summary>
+    /// <summary>The node's stream ID.</summary>
     public long Stream => stream;
 
     public string Id => id;
@@ -265,13 +265,13 @@ internal sealed class RequestedNode(long stream, string id)
     /// <summary>True while a message is being written.</summary>
     public bool Busy { get; set; }
 
-    /// <summary>True if the node must start or stop its measurements.</summary>
+    /// <summary>True if the node needs to be told to start or stop sampling usage.</summary>
     public bool IsUsageChanged { get; set; }
 
-    /// <summary>The list of the services that scale, as the node has it. Null if the list of the node is not known.</summary>
+    /// <summary>The node's current list of autoscaled services, or null if unknown.</summary>
     public ScaledServices? Scaled { get; set; }
 
-    /// <summary>The ids of the requests that the node has not received.</summary>
+    /// <summary>The IDs of requests not yet sent to the node.</summary>
     public Queue<string> PendingCalls { get; } = new();
 }
 
@@ -293,7 +293,7 @@ internal sealed class ImageCall(string id, string nodeId)
 {
     public string Id => id;
 
-    /// <summary>The id of the node that executes the request.</summary>
+    /// <summary>The target node's ID.</summary>
     public string NodeId => nodeId;
 
     public ImageCallState State { get; set; }

@@ -10,9 +10,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that sends requests of clients to nodes: measurements and images.
-/// <see cref="UsageService"/> and <see cref="ImagesService"/> are the services for clients. It runs a deterministic
-/// state machine in its mailbox. Thread-safe.
+/// The gRPC service that relays usage and image requests to nodes, backed by a deterministic state machine in its mailbox. Clients call
+/// <see cref="UsageService"/> and <see cref="ImagesService"/> instead. Thread-safe.
 /// </summary>
 internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable, IStartable
 {
@@ -21,11 +20,11 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     private readonly ILogger _logger;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="options">Settings of the service. The constructor checks them.</param>
-    /// <param name="mailbox">Runs the work of the service.</param>
-    /// <param name="ids">Creates the ids of requests.</param>
-    /// <param name="logger">Receives an event for each image change that a client requests. Default: no logs.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="options">The options, which the constructor validates.</param>
+    /// <param name="mailbox">The mailbox the service runs in.</param>
+    /// <param name="ids">Generates request IDs.</param>
+    /// <param name="logger">An optional logger that records each image change a client requests.</param>
     /// <exception cref="ArgumentException">A setting is out of range.</exception>
     public NodeRequestsService(StoreWriter writer, NodeRequestOptions options, Mailbox mailbox, IIdGenerator ids, ILogger? logger = null)
     {
@@ -36,7 +35,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, _logger, Execute);
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public override Task Follow(
@@ -45,7 +44,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         ServerCallContext context
     ) => FollowAsync(request, responseStream, context, context.CancellationToken);
 
-    /// <summary>Sends the requests for one node until the token is cancelled.</summary>
+    /// <summary>Streams requests to a node until the token is canceled.</summary>
     public Task FollowAsync(
         FollowNodeRequestsRequest request,
         IServerStreamWriter<NodeRequest> responses,
@@ -88,8 +87,8 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     }
 }
 
-/// <summary>The gRPC service that loads, lists and removes the images of nodes. Thread-safe.</summary>
-/// <param name="requests">Connects the clients with the nodes.</param>
+/// <summary>The gRPC service that loads, pulls, lists and removes images on nodes. Thread-safe.</summary>
+/// <param name="requests">Relays client requests to nodes.</param>
 internal sealed class ImagesService(NodeRequestsService requests) : Images.ImagesBase
 {
     public override Task Load(
@@ -111,8 +110,8 @@ internal sealed class ImagesService(NodeRequestsService requests) : Images.Image
         requests.PullImageAsync(request, responseStream, context);
 }
 
-/// <summary>The gRPC service that returns how much CPU time and memory tasks use. Thread-safe.</summary>
-/// <param name="requests">Receives the measurements from the nodes.</param>
+/// <summary>The gRPC service that reports task CPU and memory usage. Thread-safe.</summary>
+/// <param name="requests">Collects usage samples from nodes.</param>
 internal sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
 {
     public override Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context) =>

@@ -3,16 +3,16 @@ using System.ComponentModel;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The engine labels with which a node reports the versions of the services that its application declares.</summary>
+/// <summary>The engine labels that a node uses to report which service versions its application declares.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ApplicationLabels
 {
     /// <summary>
-    /// The first part of the label. The name of the service follows. The value is the version. A task whose code is part of the host
-    /// program has a placement constraint for this label.
+    /// The label prefix, which is followed by the service name. The label's value is the version. Tasks whose code is part of the host
+    /// application have a placement constraint on this label.
     /// </summary>
     public const string ServicePrefix = "swarm.ext.v1.service.";
 
-    /// <summary>The first part of this placement constraint. The name of the service, <c>==</c> and the version follow.</summary>
+    /// <summary>The placement constraint prefix, which is followed by the service name, <c>==</c> and the version.</summary>
     public const string ConstraintPrefix = "engine.labels." + ServicePrefix;
 }

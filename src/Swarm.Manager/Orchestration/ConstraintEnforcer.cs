@@ -9,17 +9,17 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Rejects tasks whose node is no longer suitable. The orchestrators then replace them.</summary>
+/// <summary>Rejects tasks whose node is no longer suitable, so that the orchestrators replace them.</summary>
 /// <remarks>
-/// A node can change after it got a task: an operator changes its labels, or it restarts with less memory. The constraints of the current
-/// service spec apply. There is one exception: a task can wait for an update, or for a new version of its application. It stays if its
-/// node meets the constraints of the task's own spec. If the reservations exceed the resources of the node, the newest tasks are rejected.
-/// Such a rejection is not a restart attempt. A task stays while its node has not reported what the constraint or the reservation compares.
-/// If a node cannot start a task, for example because its disk is full, the task moves once to another node. Not thread-safe.
+/// A node can change after a task is assigned, for example if it is relabeled or restarts with less memory. Tasks are checked against the
+/// current service spec, except that one awaiting an update or a new application version only has to satisfy its original spec. If
+/// reservations exceed the node's resources, the newest tasks are rejected. These rejections do not count as restart attempts, and no task
+/// is rejected over a value that its node has not reported. A task that its node cannot start, for example because the disk is full, is
+/// moved to another node once. Not thread-safe.
 /// </remarks>
 internal sealed class ConstraintEnforcer : IController
 {
-    /// <summary>The label of a task that was rejected because its node could not start it.</summary>
+    /// <summary>The label applied to a task that was rejected because its node could not start it.</summary>
     public const string MovedLabel = "swarm.ext.v1.could-not-start";
 
     private const string ConstraintsNotMet = "assigned node no longer meets constraints";
@@ -48,7 +48,7 @@ internal sealed class ConstraintEnforcer : IController
     {
         while (_nodes.TryPeek(out string? id))
         {
-            // A task on an invalid node leaves that node anyway.
+            // Skip nodes whose tasks are already being evicted.
             if (context.Head.Get<Node>(id) is { } node && !node.MustBeEmpty())
             {
                 foreach ((ClusterTask task, string reason) in Violations(node, context.Head).ToList())
@@ -100,12 +100,12 @@ internal sealed class ConstraintEnforcer : IController
         }
     }
 
-    // An agent reports an error without the end of the task while it waits for something.
+    // An error on a task that has not started or failed means that its agent is waiting for something.
     private static bool IsWaiting(ClusterTask task) =>
         task.Slot != 0 && UsesNode(task) && task.ObservedState() < TaskState.Starting && task.Status.Err.Length > 0;
 
-    // The scheduler avoids the node as soon as the node has reported its problem. If the next task also waits, all suitable nodes have a
-    // problem or no free resources. Then more new tasks would not help. Only the task history shows that the slot has moved.
+    // Move a slot only once. The scheduler avoids nodes that report problems, so if the replacement is stuck too, every suitable node is
+    // unhealthy or full. Task history is the only record of an earlier move.
     private static bool CanMove(ClusterTask task, Node from, Service? service, IStoreReader head)
     {
         bool hasProblem = from.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
@@ -137,7 +137,7 @@ internal sealed class ConstraintEnforcer : IController
             );
     }
 
-    // Each node has CPUs and memory. Zero means that the node could not read them.
+    // Zero CPU or memory means that the node could not read the value, so treat it as unlimited.
     private static Node WithEnoughUnknownResources(Node node)
     {
         if (node.Description?.Resources is not { } resources || (resources.NanoCpus > 0 && resources.MemoryBytes > 0))
@@ -154,7 +154,7 @@ internal sealed class ConstraintEnforcer : IController
         );
     }
 
-    // An update replaces the old tasks step by step, and pauses if the new tasks fail. Until then, the old tasks must continue to run.
+    // A rolling update replaces tasks gradually and pauses if the new ones fail, so old tasks must keep running until they are replaced.
     private static bool WaitsForUpdate(ClusterTask task, Service? service, Node node) =>
         service is not null
         && !Equals(task.SpecVersion, service.SpecVersion)

@@ -6,13 +6,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Keeps one task of each global service on each node that is READY and ACTIVE and meets the constraints of the service.</summary>
+/// <summary>Runs one task per global service on every READY, ACTIVE node that satisfies the service's constraints.</summary>
 /// <remarks>
-/// If a node is drained, goes down or no longer meets the constraints, its task is stopped. A paused node keeps its task, but gets no new
-/// task. The tasks have their node from the start. If the code of the tasks is part of the applications, an old task stays on its node
-/// until the program of this node is updated.
+/// Tasks are assigned to a node at creation, and are stopped if it is drained, goes down or no longer satisfies the constraints. A paused
+/// node keeps its task but receives no new ones. For in-process services, an outdated task keeps running until the application on its node
+/// is upgraded.
 /// </remarks>
-/// <param name="options">The options. Null means the defaults.</param>
+/// <param name="options">The orchestration options, or null to use the defaults.</param>
 internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     public override string Name => "global";
@@ -37,7 +37,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         Service service = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
         {
-            // The id of the removed node is never used again, so remove all tasks of this slot.
+            // Node IDs are never reused, so remove every task in the slot.
             return End(slot.All, TaskState.Remove);
         }
 
@@ -50,7 +50,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         bool isAllowed = NodeFit.Allows(service.Spec?.Task, node);
         if (!isAllowed && Canaries.AreActiveOrFailed(service) && service.PreviousSpec is { } previous)
         {
-            // The new constraints apply to the other tasks only after the promotion.
+            // The new constraints don't apply to non-canary tasks until the canaries are promoted.
             isAllowed = NodeFit.Allows(previous.Task, node);
             fits = FindModel(service, node, head) is not null;
         }
@@ -69,8 +69,8 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
             return step;
         }
 
-        // The node is new or has returned. Only work that failed here waits for the restart delay. The new task always waits until the old
-        // tasks have stopped.
+        // The node is new or has come back. The restart delay applies only after a failure on this node, but the new task always waits for
+        // the old ones to stop.
         bool failed = slot.Newest is { } newest && RestartSupervisor.EndedByItself(newest);
         TaskState desired = slot.Newest is null
             ? TaskState.Running

@@ -7,12 +7,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Decides when the tasks of a node must stop: the node is drained, down or removed, or its host is shutting down. Not thread-safe.</summary>
+/// <summary>Decides when to stop the tasks on a node that is drained, down, removed or shutting down. Not thread-safe.</summary>
 /// <remarks>
-/// A drain has two phases. In the first, <see cref="DrainedSlot"/> moves the tasks that can move, and no other running task stops. This
-/// controller ends the phase when they have moved, or at the deadline. Then the orchestrators stop all tasks that are left.
-/// Standalone tasks have no orchestrator, so this controller stops them.
-/// If no node is active, the phase ends on no node before the others, so that a database outlives its clients.
+/// A drain has two phases. First, <see cref="DrainedSlot"/> migrates the movable tasks while the rest keep running. Once they have moved or
+/// the deadline passes, this controller starts the second phase, in which the orchestrators stop the remaining tasks. It stops standalone
+/// tasks itself, since they have no orchestrator. If no node is active, all nodes finish the first phase together so that a database
+/// outlives its clients.
 /// </remarks>
 internal sealed class NodeDrain : IController
 {
@@ -26,11 +26,11 @@ internal sealed class NodeDrain : IController
     public static bool MustLeave(ClusterTask task, IStoreReader head) =>
         task.NodeId.Length > 0 && MustLeave(task, head.Get<Node>(task.NodeId));
 
-    /// <summary>Gets whether a task must leave its node now. Null means a removed node.</summary>
+    /// <summary>Determines whether a task must leave its node now. Pass null if the node has been removed.</summary>
     public static bool MustLeave(ClusterTask task, Node? node) =>
         node is null || node.HasLost(task) || (node.IsDrainedOrLeaving() && !node.KeepsWhileDraining(task) && !SurvivesRestart(task, node));
 
-    /// <summary>Gets whether a task keeps running after its node has announced that its application is stopping.</summary>
+    /// <summary>Determines whether a task keeps running after its node announces an application shutdown.</summary>
     public static bool SurvivesRestart(ClusterTask task, Node node) =>
         TaskSettings.OutlivesNode(task) && node.Status.GetReason() == StatusReason.NodeStopping && !Evicts(node);
 
@@ -109,7 +109,7 @@ internal sealed class NodeDrain : IController
             return true;
         }
 
-        // The end of another drain changes its node, so changes of nodes are enough to check this again.
+        // Finishing a drain updates the node, so it's enough to recheck on node changes.
         if (deadline > context.Now && node.WaitsForOtherDrains(context.Head))
         {
             _waitingForOthers.Add(id);

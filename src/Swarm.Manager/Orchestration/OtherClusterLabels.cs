@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Copies the label <see cref="OtherCluster.Label"/> from the cluster to each node. Not thread-safe.</summary>
+/// <summary>Copies <see cref="OtherCluster.Label"/> from the cluster to each node. Not thread-safe.</summary>
 internal sealed class OtherClusterLabels : IController
 {
     private readonly WorkQueue<string> _nodes = new();

@@ -7,13 +7,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Keeps the requested number of tasks of each replicated service, in slots from 1.</summary>
+/// <summary>Maintains the desired replica count for each replicated service, using slots numbered from 1.</summary>
 /// <remarks>
-/// A new replica gets the lowest free slot. If a task ends, or its node is down, drained or removed, a new task replaces it in the same
-/// slot. The restart policy applies. Scaling down starts on the nodes with the most tasks of the service. Running tasks move to other nodes
-/// only through <see cref="RebalanceRequests"/>.
+/// New replicas take the lowest free slot. When a task exits or its node is down, drained or removed, it is replaced in the same slot,
+/// subject to the restart policy. Scale-down starts with the nodes running the most replicas. Running tasks are rebalanced only through
+/// <see cref="RebalanceRequests"/>.
 /// </remarks>
-/// <param name="options">The options. Null means the defaults.</param>
+/// <param name="options">The orchestration options, or null to use the defaults.</param>
 internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     public override string Name => "replicated";
@@ -72,7 +72,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
             slot--;
         }
 
-        // Also remove the old tasks of slots that are no longer needed. All free slots up to the last filled slot have a task again.
+        // Also remove leftover tasks from unneeded slots. Skip the free slots that were just refilled above.
         IEnumerable<SlotKey> left = entry.FreeSlotsWithTasks.Where(key => key.Slot > slot);
         foreach (SlotKey key in taken > desired ? left.Concat(entry.SlotsToRemove(desired, FindBusy)) : left)
         {

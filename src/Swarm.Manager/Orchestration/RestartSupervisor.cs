@@ -7,18 +7,19 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Decides whether a new task replaces a task, and when the new task may start.</summary>
-/// <remarks>The decisions depend only on the tasks of the slot. So a new leader makes the same decisions.</remarks>
+/// <summary>Decides whether to replace a task and when its replacement may start.</summary>
+/// <remarks>Decisions are derived from the slot's tasks rather than in-memory state, so a new leader reaches the same ones.</remarks>
 internal static class RestartSupervisor
 {
-    // The end of the old task causes the next check earlier.
+    // Only a fallback: the slot is rechecked as soon as the old task stops.
     private static readonly TimeSpan VolumeCheckInterval = TimeSpan.FromHours(1);
 
-    /// <summary>Whether the work of a task ended without a request to stop.</summary>
+    /// <summary>Determines whether a task terminated without being asked to stop.</summary>
     public static bool EndedByItself(ClusterTask task) =>
         task.ObservedState() switch
         {
-            // When a machine shuts down, many containers exit with 0. A batch job does not run again, because it can really be complete.
+            // Many containers exit with code 0 when their machine shuts down. Batch jobs aren't rerun in that case, since they may really
+            // have completed.
             TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
             TaskState.Failed => !NodeReturn.HasContinued(task),
             TaskState.Rejected => !task.IsRejectedByManager(),
@@ -26,7 +27,7 @@ internal static class RestartSupervisor
         };
 
     /// <summary>
-    /// Whether the restart policy of a task requires a replacement. A task that must leave its node counts as failed, but not as a restart
+    /// Determines whether a task's restart policy calls for a replacement. An evicted task counts as failed but doesn't use up a restart
     /// attempt.
     /// </summary>
     public static bool ShouldRestart(ClusterTask task, SlotTasks slot)
@@ -50,7 +51,9 @@ internal static class RestartSupervisor
         return policy is not { MaxAttempts: > 0 } || !EndedByItself(task) || Attempts(task, policy, slot) < policy.MaxAttempts;
     }
 
-    /// <summary>Gets the time when a waiting replacement may start. If this time is in the future, check again then.</summary>
+    /// <summary>
+    /// Gets the earliest time a waiting replacement may start. If it is in the future, the caller should check again at that time.
+    /// </summary>
     public static DateTimeOffset GetStartTime(
         ClusterTask waiting,
         SlotTasks slot,
@@ -63,7 +66,7 @@ internal static class RestartSupervisor
         bool updated = before is not null && !EndedByItself(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
         DateTimeOffset made = time.GetStart(waiting.CreatedAt());
 
-        // A new task that waited for another service replaces no task. So it has no restart delay.
+        // A first task that was waiting on another service isn't a replacement, so the restart delay doesn't apply.
         bool isFirst = before is null && waiting.GetRestarts() == 0 && StartOrderGate.HasWaited(waiting);
         DateTimeOffset due = made.After(isFirst ? TimeSpan.Zero : StartDelay(before, waiting.GetRestartDelay(), updated, head));
         if (due > time.Now)
@@ -71,13 +74,13 @@ internal static class RestartSupervisor
             return due;
         }
 
-        // Two databases on one volume would damage it. So there is no timeout.
+        // Wait indefinitely, because two database instances sharing a volume would corrupt it.
         if (LocalVolumes.GetSources(waiting.Spec).Count > 0 && StopsOnSameNode(waiting, slot, head))
         {
             return time.Now.After(VolumeCheckInterval);
         }
 
-        // Tasks that must stop have a desired state from COMPLETE on.
+        // A desired state of COMPLETE or later marks the tasks that must stop.
         return MayAnyRun(slot, TaskState.Complete, head)
             ? PullBeforeStop.GetStopRequest(slot, made, time).After(options.OldTaskStopTimeout)
             : due;
@@ -93,8 +96,8 @@ internal static class RestartSupervisor
             : slot.Goal;
 
     /// <summary>
-    /// Gets the number of restarts in a row, including the replacement of a task. A task that was healthy for some time ends the row. 0 if
-    /// the replacement is not a restart.
+    /// Gets the number of consecutive restarts, including this task's replacement, or 0 if the replacement isn't a restart. The count
+    /// resets once a task has stayed healthy long enough.
     /// </summary>
     public static int CountRestarts(ClusterTask ended)
     {
@@ -111,8 +114,8 @@ internal static class RestartSupervisor
 
     private static TimeSpan StartDelay(ClusterTask? before, TimeSpan delay, bool updated, IStoreReader head)
     {
-        // No delay if the task left a drained or stopping node, if its machine was off or its application has ended, or if it was replaced
-        // because of a new spec. These are not failures.
+        // Skip the delay when the task didn't fail: its node was drained or stopping, its machine or host application went down, or the
+        // spec changed.
         bool leaves =
             before is { NodeId.Length: > 0 }
             && !EndedByItself(before)
@@ -125,7 +128,7 @@ internal static class RestartSupervisor
     private static bool StopsOnSameNode(ClusterTask waiting, SlotTasks slot, IStoreReader head) =>
         Array.Exists(slot.All, t => t.DesiredState > TaskState.Complete && t.NodeId == waiting.NodeId && MayStillRun(t, head));
 
-    // The next two methods run after each change of a task. They use loops, because a lambda that captures variables needs memory.
+    // The next two methods run on every task change, so they use loops to avoid closure allocations.
     private static ClusterTask? NewestExcept(ClusterTask task, SlotTasks slot)
     {
         for (int i = slot.All.Length - 1; i >= 0; i--)
@@ -152,15 +155,15 @@ internal static class RestartSupervisor
         return false;
     }
 
-    // A task that no agent has cannot run. Do not wait for tasks on nodes that are down or removed.
+    // An unassigned task can't be running. Don't wait for tasks on nodes that are down or removed.
     internal static bool MayStillRun(ClusterTask task, IStoreReader head) =>
         task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
         && task.NodeId.Length > 0
         && head.Get<Node>(task.NodeId) is { } node
         && !node.HasLost(task);
 
-    // Counts the earlier tasks of the same spec that ended without a request to stop, within the restart window. The restart delay does not
-    // count into the window. Otherwise a window shorter than the delay would allow an unlimited number of attempts.
+    // Counts earlier tasks with the same spec that terminated on their own within the restart window. Restart delays don't count toward the
+    // window; otherwise, a window shorter than the delay would allow unlimited attempts.
     private static ulong Attempts(ClusterTask task, RestartPolicy policy, SlotTasks slot)
     {
         TimeSpan window = policy.Window.OrDefault(TimeSpan.Zero);

@@ -8,19 +8,19 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Decides whether a service or the run of a batch job has finished its work. Thread-safe.</summary>
+/// <summary>Determines whether a service or batch job run has finished. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ServiceCompletion
 {
     /// <summary>
-    /// Gets whether all tasks of a service have ended, and no new task will start before a user changes the service or the cluster.
+    /// Determines whether all of a service's tasks have stopped and none will start unless a user changes the service or cluster.
     /// </summary>
     /// <remarks>
-    /// The restart policy can cause this, for example the condition <c>none</c>. A service with 0 replicas has also finished when its last
-    /// task has stopped. A batch job has finished when its run has ended. A batch job with a schedule or with requests never finishes. The
-    /// result is exact, because the orchestrator ends a task and creates its replacement in one transaction.
+    /// This happens when the restart policy rules out replacements (for example, with the <c>none</c> condition) or the service has 0
+    /// replicas. A batch job finishes with its run, unless it runs on a schedule or on request, in which case it never finishes. The check
+    /// is race-free because the orchestrator stops a task and creates its replacement in one transaction.
     /// </remarks>
-    /// <returns>True if no task of the service runs or will run.</returns>
+    /// <returns>True if no task is running or will run.</returns>
     internal static bool HasFinished(Service service, IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -60,24 +60,26 @@ public static class ServiceCompletion
         };
     }
 
-    /// <summary>Gets whether the current run of a batch job has ended: no task of the run will run any more.</summary>
-    /// <remarks>Tasks that must stop do not count. For example, a task on a lost node can be replaced and never report its end.</remarks>
-    /// <returns>True also if tasks have failed and are not restarted, or if the batch job has not started a run.</returns>
+    /// <summary>Determines whether a batch job's current run has finished, meaning it has no tasks left to run.</summary>
+    /// <remarks>
+    /// Tasks that have been told to stop are ignored, since a replaced task on a lost node may never report a final state.
+    /// </remarks>
+    /// <returns>True if the run has finished, even with failed tasks, or if no run has started.</returns>
     public static bool HasRunEnded(Service batchJob, IStoreReader state) => BatchJobProgress.Of(batchJob, state).HasEnded;
 
-    /// <summary>Gets whether a task has ended, or will never run because no agent has it.</summary>
-    /// <returns>True if the task has stopped and no decision about a replacement is pending.</returns>
+    /// <summary>Determines whether a task has terminated or was stopped before reaching an agent.</summary>
+    /// <returns>True if the task has stopped and no restart decision is pending.</returns>
     internal static bool HasStopped(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
 
-        // The task of a batch job keeps the desired state COMPLETE after it has completed.
+        // A completed batch job task keeps its desired state of COMPLETE.
         return task.DesiredState > TaskState.Complete
             ? task.ObservedState() is < TaskState.Assigned or >= TaskState.Complete
             : task.DesiredState == TaskState.Complete && task.ObservedState() == TaskState.Complete;
     }
 
-    // An update replaces a task with an old spec, even if the task has ended.
+    // An update replaces outdated tasks even if they have already exited.
     private static bool IsFinished(Service service, SlotTasks slot, IStoreReader state) =>
         slot.Newest is { } newest
         && !RestartSupervisor.ShouldRestart(newest, slot)

@@ -6,28 +6,25 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The base class of the orchestrators for services and batch jobs. Not thread-safe.</summary>
+/// <summary>Base class for service and batch job orchestrators. Not thread-safe.</summary>
 /// <remarks>
-/// It checks the slots that changed, restarts tasks that ended, and replaces outdated tasks. The derived class decides which slots a
-/// service needs.
+/// Reconciles changed slots, restarts terminated tasks and replaces outdated ones. Derived classes decide which slots a service needs.
 /// </remarks>
 internal abstract class ServiceOrchestrator : IController
 {
     private const string TimerKey = "next";
 
-    // The maximum number of slots to check in one turn. After a spec change, all slots of a service are checked. This can happen without
-    // writes, so the limit of writes does not stop it.
+    // A spec change rechecks all of a service's slots, possibly without writing anything, so the write limit alone doesn't bound a turn.
     private const int MaxChecksPerTurn = 10_000;
 
-    // The delay before a rejected write is tried again. Example: a write that does not fit into a log entry. Any change also causes a new
-    // try.
+    // The delay before retrying a rejected write, such as one too large for a log entry. Any change also triggers a retry.
     private static readonly TimeSpan RejectedDelay = TimeSpan.FromMinutes(1);
 
     private readonly SortedDictionary<string, ServiceEntry> _services = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _work = new();
     private readonly TimerQueue<SlotAddress> _due = new();
 
-    // The services with tasks that wait until another service is ready.
+    // Services that are waiting for a dependency to become ready.
     private readonly SortedSet<string> _held = new(StringComparer.Ordinal);
     private readonly ReplacementFit _fit;
     private readonly UpdateSupervisor _updates;
@@ -97,12 +94,12 @@ internal abstract class ServiceOrchestrator : IController
         return more;
     }
 
-    /// <summary>Gets the desired state of tasks that must run.</summary>
+    /// <summary>Gets the desired state for tasks that should be running.</summary>
     private protected virtual TaskState Goal => TaskState.Running;
 
     private protected abstract bool Handles(Service service);
 
-    /// <summary>Gets the slot of a task of a service that this orchestrator handles.</summary>
+    /// <summary>Gets the slot key for one of this orchestrator's tasks.</summary>
     private protected virtual SlotKey KeyOf(ClusterTask task) => SlotKey.Of(task);
 
     /// <summary>Gets the slots to check even if they have no tasks.</summary>
@@ -110,16 +107,16 @@ internal abstract class ServiceOrchestrator : IController
 
     private protected abstract IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key);
 
-    /// <summary>Decides the next change of a slot.</summary>
+    /// <summary>Plans the next change to a slot.</summary>
     private protected abstract SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time);
 
-    /// <summary>Whether an update may replace the task of a slot now.</summary>
+    /// <summary>Determines whether an update may replace a slot's task now.</summary>
     private protected virtual bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => true;
 
-    /// <summary>Gets the writes that add missing slots or remove slots. Each write is one transaction.</summary>
+    /// <summary>Gets the writes that add missing slots or remove surplus ones. Each runs in a separate transaction.</summary>
     private protected virtual IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head) => [];
 
-    /// <summary>Marks the slots that a change of a node can affect.</summary>
+    /// <summary>Queues the slots that a node change may affect.</summary>
     private protected abstract void EnqueueNode(string nodeId, IStoreReader head);
 
     private protected void Enqueue(string serviceId, SlotKey key)
@@ -146,7 +143,7 @@ internal abstract class ServiceOrchestrator : IController
         }
     }
 
-    // A change of a task or service can make a service ready. Other services can wait for it.
+    // A task or service change may satisfy a dependency that other services are waiting on.
     private void EnqueueHeld(in StoreChange change)
     {
         if (_held.Count == 0 || !StartOrderGate.CanMakeReady(change))
@@ -172,7 +169,7 @@ internal abstract class ServiceOrchestrator : IController
         _work.Add(service.Id);
     }
 
-    // If the writes of a service are rejected, log the error and continue with the other services.
+    // If a service's writes are rejected, log the error and move on to the other services.
     private bool ReconcileOrDelay(IControllerContext context, ServiceEntry entry)
     {
         try
@@ -191,7 +188,7 @@ internal abstract class ServiceOrchestrator : IController
         }
     }
 
-    // Processes one service until there is nothing left to decide. Returns false if the turn has no budget left.
+    // Reconciles one service until there is nothing left to do. Returns false if the turn's budget runs out.
     private bool ReconcileService(IControllerContext context, ServiceEntry entry)
     {
         while (Refresh(context.Head, entry))
@@ -241,10 +238,10 @@ internal abstract class ServiceOrchestrator : IController
         return true;
     }
 
-    // A change of the other service causes the next check, as for waiting tasks.
+    // Like a held task, a held update is rechecked when its dependency changes.
     private bool HoldsUpdate(ServiceEntry entry, IStoreReader head)
     {
-        // This runs for each step of an update, and the second condition can read all slots.
+        // Order matters: this runs at every update step, and the second condition may scan all slots.
         bool isHeld =
             StartOrderGate.HoldsUpdate(entry.Service, head)
             && entry.Update.Dirty.Any(key => entry.SlotsInUse.TryGetValue(key, out SlotInfo info) && info.IsRunning);

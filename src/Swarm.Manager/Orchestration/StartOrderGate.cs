@@ -8,28 +8,28 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Decides whether the tasks of a service must wait until other services are ready.</summary>
+/// <summary>Determines whether a service's tasks must wait for its dependencies to become ready.</summary>
 internal static class StartOrderGate
 {
-    /// <summary>Gets the first service that is not ready, but must be ready before the tasks of a service start.</summary>
-    /// <returns>The name of the other service. Null if the tasks can start.</returns>
+    /// <summary>Finds the first start dependency that isn't ready.</summary>
+    /// <returns>The name of the blocking service, or null if tasks can start.</returns>
     public static string? FindBlocking(Service service, IStoreReader state) => FindBlocking(service, state, isUpdate: false);
 
     /// <summary>
-    /// Whether a new update must wait, because another service has not completed. Example: the migration of a database, which the new program
-    /// needs. An update does not wait for a service that only must run.
+    /// Determines whether a new update must wait for a dependency to complete, such as a database migration that the new version needs.
+    /// Dependencies that only need to be running don't block updates.
     /// </summary>
     public static bool HoldsUpdate(Service service, IStoreReader state) =>
         !UpdateRules.IsActive(service) && FindBlocking(service, state, isUpdate: true) is not null;
 
-    /// <summary>Whether a task must still wait. The current settings of its service apply.</summary>
+    /// <summary>Determines whether a task must keep waiting, based on its service's current settings.</summary>
     public static bool IsHeld(ClusterTask task, Service service, IStoreReader state) =>
         HasWaited(task) && FindBlocking(service, state) is not null;
 
-    /// <summary>Whether a task had to wait for another service when it was created.</summary>
+    /// <summary>Determines whether a task was blocked on a dependency when it was created.</summary>
     public static bool HasWaited(ClusterTask task) => task.Annotations is { } own && own.Labels.ContainsKey(StartOrder.Label);
 
-    /// <summary>Whether a change can make a service ready.</summary>
+    /// <summary>Determines whether a change could make a service ready.</summary>
     public static bool CanMakeReady(in StoreChange change)
     {
         if (change.New is not ClusterTask task)
@@ -37,7 +37,7 @@ internal static class StartOrderGate
             return change.New is Service;
         }
 
-        // A service that must complete does not wait for tasks that must no longer run.
+        // Telling a task to stop can also complete a service, because completion ignores such tasks.
         var old = change.Old as ClusterTask;
         return (task.ObservedState() is TaskState.Running or TaskState.Complete && old?.ObservedState() != task.ObservedState())
             || (task.DesiredState > TaskState.Complete && old?.DesiredState <= TaskState.Complete);
@@ -65,7 +65,7 @@ internal static class StartOrderGate
             return BatchJobProgress.Of(service, state).HasSucceeded;
         }
 
-        // A service that has scaled to zero starts for its first client.
+        // A service that has scaled to zero counts as ready, since it starts on demand.
         if (!mustComplete && service.Spec?.Replicated is { Replicas: 0 } && service.Spec.HasChosenReplicas())
         {
             return true;
@@ -77,7 +77,7 @@ internal static class StartOrderGate
             return true;
         }
 
-        // The work of some services ends. Such a service has started if a task has completed, and is not restarted.
+        // A run-to-completion service counts as started once a task has completed and won't be restarted.
         HashSet<SlotKey> completed =
         [
             .. tasks

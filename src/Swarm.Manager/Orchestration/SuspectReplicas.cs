@@ -19,7 +19,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    // Outlasts the longest probation that a feature can have started before it failed.
+    // Longer than any probation a feature could have started before failing.
     private static readonly TimeSpan MaxFeatureWait = TimeSpan.FromMinutes(5);
 
     private readonly SortedDictionary<string, Suspect> _suspects = new(StringComparer.Ordinal);
@@ -134,7 +134,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
 
         if (crashes.Phase == SuspectPhase.Probation)
         {
-            // A task that is stuck before its start must not block the trials of other suspects.
+            // A task that hangs during startup must not block other suspects' trials.
             suspect.RunningSince ??= task.DesiredState > TaskState.Ready ? context.Now : null;
             bool hasPassed = suspect.RunningSince + crashes.Probation <= context.Now;
             return hasPassed ? crashes with { Phase = SuspectPhase.Cleared, Count = 0 } : null;

@@ -7,29 +7,31 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Creates tasks of services. Thread-safe.</summary>
+/// <summary>Creates service tasks. Thread-safe.</summary>
 internal static class TaskFactory
 {
-    // A message creates an object for each of its collections. Most tasks never use them, but the garbage collector would copy them several
-    // times. So new tasks share these empty collections. Nobody modifies them, because stored objects are immutable.
+    // Protobuf messages allocate all their collections up front. Most tasks never use them, so share empty instances to reduce GC pressure.
+    // This is safe because stored objects are immutable.
     private static readonly ClusterTask Empty = new();
     private static readonly Endpoint EmptyEndpoint = new();
 
     /// <summary>
-    /// Creates a task from the current spec of a service. The task shares the spec objects of the service. If the service changes later, it
-    /// gets new tasks: existing tasks keep their spec.
+    /// Creates a task that shares a service's current spec objects. Later changes to the service produce new tasks and don't affect this
+    /// one's spec.
     /// </summary>
     /// <remarks>
-    /// All new tasks share their empty collections and endpoints. Do not modify them: use the methods that create a copy, for example
-    /// <c>WithNetworks</c>. You can set the other properties of the task.
+    /// Empty collections and endpoints are shared between tasks and must not be modified. Use a copying method such as <c>WithNetworks</c>
+    /// instead. Other properties can be set directly.
     /// </remarks>
-    /// <param name="id">The id of the task.</param>
-    /// <param name="cluster">The cluster. Its log driver applies if the service has none. Null if there is no cluster yet.</param>
-    /// <param name="slot">The slot: from 1, or from 0 for a replicated batch job. Tasks of a global service have slot 0.</param>
-    /// <param name="nodeId">The node, for a task of a global service. Empty if the scheduler selects the node.</param>
+    /// <param name="id">The task ID.</param>
+    /// <param name="cluster">The cluster, which supplies the default log driver, or null if it doesn't exist yet.</param>
+    /// <param name="slot">
+    /// The slot number: one-based for replicated services, zero-based for replicated batch jobs, and 0 for global services.
+    /// </param>
+    /// <param name="nodeId">The node to run on, or empty to let the scheduler choose.</param>
     /// <param name="desired">The desired state: RUNNING, COMPLETE for a batch job, or READY for a task that must wait.</param>
     /// <param name="now">The creation time.</param>
-    /// <returns>A task in the state NEW.</returns>
+    /// <returns>A task in the NEW state.</returns>
     public static ClusterTask Create(
         string id,
         Service service,

@@ -8,12 +8,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Writes that controllers make to tasks.</summary>
+/// <summary>Task write helpers for controllers.</summary>
 internal static class TransactionExtensions
 {
     /// <summary>
-    /// Raises the desired state of a task. Never lowers it: only <see cref="NodeReturn"/> does this. Writes nothing if the state would not
-    /// change.
+    /// Advances a task's desired state, doing nothing if it is already at or past that state. Only <see cref="NodeReturn"/> moves a desired
+    /// state backward.
     /// </summary>
     public static void SetDesiredState(this IStoreTransaction tx, string taskId, TaskState desired)
     {
@@ -24,15 +24,13 @@ internal static class TransactionExtensions
         }
     }
 
-    /// <summary>Creates a task from the current spec of a service.</summary>
-    /// <param name="serviceId">The id of the service.</param>
-    /// <param name="desired">The desired state. It is READY if the task must wait for another service.</param>
-    /// <param name="restarts">The number of restarts in a row, including this task.</param>
-    /// <param name="canWait">
-    /// Whether the task waits until the services that must be ready first are ready. False if it replaces a running task.
-    /// </param>
-    /// <param name="model">A task whose spec the new task gets instead. Null for the current spec.</param>
-    /// <param name="replaced">The task that the new one replaces. Null for the newest task of the slot.</param>
+    /// <summary>Creates a task from a service's current spec.</summary>
+    /// <param name="serviceId">The service ID.</param>
+    /// <param name="desired">The desired state. Overridden with READY if the task must wait for a dependency.</param>
+    /// <param name="restarts">The number of consecutive restarts, including this task.</param>
+    /// <param name="canWait">Whether the task should wait for start dependencies. Pass false when replacing a running task.</param>
+    /// <param name="model">A task to copy the spec from, or null to use the current spec.</param>
+    /// <param name="replaced">The task being replaced, or null for the newest task in the slot.</param>
     public static void CreateTask(
         this IStoreTransaction tx,
         string serviceId,
@@ -89,7 +87,7 @@ internal static class TransactionExtensions
         tx.Create(NetworkAllocator.Prepare(SlotCrashes.Inherit(task, replaced ?? newest, tx), service));
     }
 
-    // SwarmKit's tasks have no fields for these values. Its managers keep the labels.
+    // SwarmKit tasks have no fields for these values, but SwarmKit managers preserve labels.
     private static Annotations CreateLabels(Service service, int restarts, bool waits, bool hasFirstSlot)
     {
         var annotations = new Annotations();

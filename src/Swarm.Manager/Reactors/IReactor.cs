@@ -5,8 +5,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Reacts to committed changes of the cluster state. A reactor can have effects outside of the store: it can notify people or call another
-/// system. For decisions that only write to the store, use an <see cref="IController"/>.
+/// Reacts to committed cluster state changes with external side effects, such as sending notifications or calling another system. For logic
+/// that only writes to the store, use an <see cref="IController"/>.
 /// </summary>
 /// <remarks>
 /// The leader creates a new reactor for each leadership term, and disposes it at the end of the term. It calls one method at a time. If a
@@ -15,21 +15,21 @@ namespace Swarm.Manager;
 /// </remarks>
 public interface IReactor
 {
-    /// <summary>Gets the kinds of objects whose changes this reactor receives. Default: all kinds.</summary>
+    /// <summary>Gets the object kinds whose changes this reactor receives. The default is all kinds.</summary>
     IReadOnlyCollection<ObjectKind> Kinds => Enum.GetValues<ObjectKind>();
 
     /// <summary>
-    /// Processes the complete state. Called first, and again if the reactor was so slow that changes were lost.
+    /// Processes a full snapshot. Called at startup, and again whenever the reactor falls so far behind that changes are dropped.
     /// </summary>
     /// <param name="state">An immutable snapshot of the committed state.</param>
     /// <param name="cancellationToken">Canceled if this call times out, or leadership is lost while it runs.</param>
-    /// <returns>Completes when the reactor can process changes.</returns>
+    /// <returns>A task that completes when the reactor is ready for changes.</returns>
     Task OnStateAsync(StoreView state, CancellationToken cancellationToken);
 
-    /// <summary>Processes the committed changes of one log entry.</summary>
-    /// <param name="changes">The changes, in order. Never empty. Never modify the objects.</param>
+    /// <summary>Processes the changes committed by one log entry.</summary>
+    /// <param name="changes">One or more changes, in order. The objects must not be modified.</param>
     /// <param name="state">An immutable snapshot of the state after the changes.</param>
     /// <param name="cancellationToken">Canceled if this call times out, or leadership is lost while it runs.</param>
-    /// <returns>Completes when the reactor can process the next changes.</returns>
+    /// <returns>A task that completes when the reactor is ready for more changes.</returns>
     Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken);
 }

@@ -5,10 +5,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Runs an <see cref="IReactor"/> while this manager is the leader. Runs in its mailbox.</summary>
+/// <summary>Runs an <see cref="IReactor"/> while this manager is the leader. The runner's state is confined to its mailbox.</summary>
 /// <param name="name">Identifies the reactor in the log and the health check.</param>
 /// <param name="create">Creates the reactor for a leadership term.</param>
-/// <param name="writer">The writer of the store.</param>
+/// <param name="writer">The store writer.</param>
 /// <param name="mailbox">Runs the change feed loop.</param>
 /// <param name="faults">Receives errors.</param>
 /// <param name="calls">Isolates an application's reactor. Null for built-in reactors, which run directly in the mailbox.</param>
@@ -29,7 +29,7 @@ internal sealed class ReactorRunner(
     private CancellationTokenSource? _term;
     private bool _stopped;
 
-    /// <summary>Starts to follow the leadership of this manager.</summary>
+    /// <summary>Starts listening for leadership changes.</summary>
     public void Start()
     {
         writer.LeadershipChanged += OnLeadershipChanged;
@@ -51,7 +51,7 @@ internal sealed class ReactorRunner(
 
     private void SetLeading(bool isLeading)
     {
-        // An event that was raised during the end can arrive later.
+        // An event raised during disposal may still arrive afterward.
         if (isLeading != (_term is not null) && !_stopped)
         {
             _term?.Cancel();
@@ -122,7 +122,7 @@ internal sealed class ReactorRunner(
                 }
             }
 
-            // The feed ends when the manager stops. Its leadership term ends soon.
+            // The feed completes when the manager is stopping, so the leadership term is about to end.
             await Task.Delay(Timeout.InfiniteTimeSpan, mailbox.Time, endOfTerm);
         }
         finally

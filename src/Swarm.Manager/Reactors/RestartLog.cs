@@ -9,7 +9,7 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>Writes to the log of the leader why each task ended or was replaced, and when nodes were lost and returned.</summary>
+/// <summary>Logs, on the leader, why tasks exited or were replaced, and when nodes go down or come back.</summary>
 internal sealed partial class RestartLog(ILogger logger) : IReactor
 {
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
@@ -43,7 +43,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
     private static string NameOf(Node? node) =>
         ForeignText.Clean(node?.Description?.Hostname is { Length: > 0 } name ? name : node?.Id ?? "no node");
 
-    // Null for an update. It has one line for all tasks of the service.
+    // Returns null during an update, which is logged once per service instead.
     private static string? ExplainStop(ClusterTask task, Node? node, Service? service)
     {
         if (node is null)
@@ -100,7 +100,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
 
     private void OnTask(ClusterTask task, StoreView state)
     {
-        // Its owner receives the result, and there can be hundreds per second.
+        // Standalone tasks report their results to their owner, and hundreds can finish per second.
         if (TaskSettings.IsStandalone(task))
         {
             return;

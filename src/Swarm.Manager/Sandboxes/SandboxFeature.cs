@@ -38,7 +38,9 @@ internal sealed class SandboxFeature : ManagerFeature
     // Copying would slow down every change in the cluster, even without sandboxes.
     public override bool CopiesObjects => false;
 
-    /// <summary>Gets the limit for runs, sandboxes and pool instances together, and separately for tombstones.</summary>
+    /// <summary>
+    /// Gets the maximum combined number of runs, sandboxes and pool instances. The same limit applies separately to tombstones.
+    /// </summary>
     public int MaxRecords { get; init; } = 50_000;
 
     public override void Configure(FeatureContext context) => context.AddService(Sandboxes.BindService(new SandboxService(context)));

@@ -10,13 +10,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Reads and writes the stored form of sandboxes and pools. A key is a resource id. Each read returns a private copy.</summary>
+/// <summary>Reads and writes stored sandbox and pool records, keyed by resource ID. Each read returns a private copy.</summary>
 internal static class SandboxRecords
 {
     public const string Kind = "swarm.ext.v1.sandbox";
     public const string PoolKind = "swarm.ext.v1.sandbox-pool";
 
-    // Resource names ignore case, and sandbox IDs must not.
+    // Hash the ID, because sandbox IDs are case-sensitive and resource names are not.
     public static string GetKey(string id) => "sandbox-" + Hash(Encoding.UTF8.GetBytes(id));
 
     public static string GetPoolKey(string name) => "sandbox-pool-" + Hash(Encoding.UTF8.GetBytes(name));
@@ -38,7 +38,7 @@ internal static class SandboxRecords
 
     public static IEnumerable<SandboxPoolRecord> ReadPools(IStoreReader state) => state.ResourcesByKind(PoolKind).Select(ReadPool);
 
-    /// <summary>Creates the task for a spec, and returns its id.</summary>
+    /// <summary>Creates the task for a spec and returns its ID.</summary>
     public static string CreateTask(IStoreTransaction tx, SandboxSpec spec)
     {
         var task = new ClusterTask

@@ -37,7 +37,8 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
             }
             catch (SwarmException e) when (e.Reason == FeatureContext.SessionExpiredReason)
             {
-                // Nothing can run twice: the ID is free, and an earlier run without an ID is held for a caller who never heard of it.
+                // Safe to create again: the ID is unused, and any earlier run without an ID stays on hold because its caller never learned
+                // of it.
                 created = Create(tx, request, specHash);
             }
         }
@@ -120,7 +121,7 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         string key = SandboxRecords.GetKey(request.Id);
         RemoveSandboxResponse? response = null;
 
-        // With a task id, a resend cannot remove a later sandbox, so it needs no receipt.
+        // With a task ID, a retry can't remove a newer sandbox, so no deduplication receipt is needed.
         await manager.SubmitAsync(
             "sandbox.remove",
             tx => response = request.TaskId.Length > 0 ? Remove(tx) : manager.WriteOnce(tx, context, () => Remove(tx)),

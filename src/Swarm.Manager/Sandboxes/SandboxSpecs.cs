@@ -56,7 +56,10 @@ internal static class SandboxSpecs
     /// <summary>Hashes what must match when an ID is reused: everything but durations, user labels and registry credentials.</summary>
     public static string Hash(SandboxSpec spec) => Hash("", spec, spec.Labels.Where(IsSetting));
 
-    /// <summary>Hashes what a pool's instances are created with. Durations apply only from the claim.</summary>
+    /// <summary>
+    /// Hashes the settings that pool instances are created with. Durations are excluded because they apply only once an instance is
+    /// claimed.
+    /// </summary>
     public static string Hash(SetSandboxPoolRequest pool) => Hash(pool.Name, pool.Spec, pool.Spec.Labels);
 
     public static SandboxSpec GetLimits(SandboxSpec spec) =>

@@ -7,13 +7,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The leader's index of the unclaimed instances of one pool spec, by task id. Not thread-safe.</summary>
+/// <summary>The leader's index of unclaimed instances for one pool spec, keyed by task ID. Not thread-safe.</summary>
 internal sealed class WarmPool(string specHash)
 {
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
-    // Becoming ready does not reset the backoff, because the program may exit right afterward.
+    // Becoming ready does not reset the backoff, because the process may exit right afterward.
     private static readonly TimeSpan FailureMemory = TimeSpan.FromMinutes(5);
 
     private readonly SortedSet<string>[] _instances =
@@ -34,7 +34,7 @@ internal sealed class WarmPool(string specHash)
 
     public string SpecHash => specHash;
 
-    /// <summary>Gets or sets the pool's settings. Null once the pool has been removed or has another spec.</summary>
+    /// <summary>Gets or sets the pool's settings, or null once the pool has been removed or its spec has changed.</summary>
     public SetSandboxPoolRequest? Settings { get; set; }
 
     public DateTimeOffset RetryAt { get; private set; }

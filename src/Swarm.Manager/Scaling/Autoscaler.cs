@@ -5,43 +5,44 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The deterministic state machine that chooses the number of replicas of one service. Not thread-safe.</summary>
+/// <summary>A deterministic state machine that chooses a service's replica count. Not thread-safe.</summary>
 /// <remarks>
-/// The rules are those of Kubernetes' HorizontalPodAutoscaler with its default behaviour ("Horizontal Pod Autoscaling", "Algorithm details").
-/// There is one difference: time without values does not count for the stabilisation window.
+/// Follows the default behavior of the Kubernetes HorizontalPodAutoscaler ("Horizontal Pod Autoscaling", "Algorithm details"), except that
+/// time without metrics doesn't count toward the stabilization window.
 /// </remarks>
 internal sealed class Autoscaler
 {
-    /// <summary>The share by which the load can differ from the target without a change.</summary>
+    /// <summary>The fraction by which load can deviate from the target without triggering scaling.</summary>
     private const double Tolerance = 0.1;
 
-    // In each period, the service can double, or get this number of tasks.
+    // In each period, a service can double or grow by this many tasks, whichever is more.
     private const int StepTasks = 4;
     private static readonly TimeSpan StepPeriod = TimeSpan.FromSeconds(15);
 
-    // The needs in the window. Each is lower than the one before, because a lower need before a higher one never decides.
+    // Replica recommendations in the stabilization window. Strictly decreasing, because one that precedes a higher one can never be the
+    // maximum.
     private readonly List<(DateTimeOffset At, int Replicas)> _needs = [];
     private readonly Queue<(DateTimeOffset At, int Added)> _steps = new();
 
-    /// <summary>Creates the state machine. The past is unknown, so the service keeps its replicas for one window.</summary>
+    /// <summary>Creates the autoscaler. With no history to go on, it doesn't scale down during the first window.</summary>
     public Autoscaler(int replicas, DateTimeOffset now) => Keep(replicas, now);
 
-    /// <summary>Records that the service needs a number of replicas now. It keeps them for one window.</summary>
+    /// <summary>Records a replica recommendation, which prevents scaling below it for one window.</summary>
     public void Keep(int replicas, DateTimeOffset now)
     {
         _needs.RemoveAll(need => need.Replicas <= replicas);
         _needs.Add((now, replicas));
     }
 
-    /// <summary>Records a change of the number of replicas, for the limit of the next steps.</summary>
+    /// <summary>Records a replica count change for scale-up rate limiting.</summary>
     public void OnScaled(int from, int to, DateTimeOffset now) => _steps.Enqueue((now, to - from));
 
-    /// <summary>Chooses the number of replicas.</summary>
-    /// <param name="settings">The settings of the service.</param>
-    /// <param name="current">The number of replicas now.</param>
+    /// <summary>Chooses the replica count.</summary>
+    /// <param name="settings">The service's scaling settings.</param>
+    /// <param name="current">The current replica count.</param>
     /// <param name="loads">The load for each target.</param>
-    /// <param name="isInUse">False if it is certain that the service has no clients.</param>
-    /// <returns>The number, and the reason with the measured values.</returns>
+    /// <param name="isInUse">False only if the service is known to have no clients.</param>
+    /// <returns>The replica count, and an explanation that includes the measured values.</returns>
     public (int Replicas, string Reason) Decide(
         ScalingSettings settings,
         int current,
@@ -52,7 +53,7 @@ internal sealed class Autoscaler
     {
         (int need, string reason) = GetNeed(current, loads);
 
-        // An idle task also uses some CPU time and memory. So only clients and metrics decide about the last task.
+        // Even an idle task uses some CPU and memory, so only clients and custom metrics determine whether to stop the last one.
         bool isIdle = !isInUse && loads.All(load => load.Target.Metric is null || current == 0 || load is { IsKnown: true, Sum: 0 });
         if (current > 0 && settings.Min == 0)
         {
@@ -93,7 +94,7 @@ internal sealed class Autoscaler
         return (replicas, reason + why);
     }
 
-    // The source that needs the most replicas decides. A source without values needs the current number.
+    // The highest recommendation wins. A source with no data recommends the current count.
     private static (int Replicas, string Reason) GetNeed(int current, IReadOnlyList<SourceLoad> loads) =>
         loads.Select(load => (Replicas: GetNeed(current, load), Reason: Describe(current, load))).MaxBy(static need => need.Replicas);
 
@@ -111,7 +112,7 @@ internal sealed class Autoscaler
             return current;
         }
 
-        // Tasks without a value must not strengthen the change. They count as idle for a step up, and as busy for a step down.
+        // Be conservative about tasks with no data: assume they are idle when scaling up and busy when scaling down.
         bool isUp = load.Sum / load.Measured > target;
         double busy = load.Target.IsPercent ? Math.Max(100, target) : target;
         double sum = load.Sum + (isUp ? 0 : load.Missing * busy);
@@ -132,7 +133,7 @@ internal sealed class Autoscaler
 
     private static bool IsTolerated(double ratio) => ratio is >= 1 - Tolerance and <= 1 + Tolerance;
 
-    // Without the small amount, a rounding error could add a task.
+    // The epsilon keeps floating-point error from adding a task.
     private static int RoundUp(double tasks) => tasks > 0 ? (int)Math.Clamp(Math.Ceiling(tasks - 1e-9), 1, int.MaxValue) : 0;
 
     private static string Describe(int current, SourceLoad load)
@@ -161,16 +162,16 @@ internal sealed class Autoscaler
     }
 }
 
-/// <summary>The load of a service for one of its targets.</summary>
-/// <param name="Sum">The sum of the known values, in the unit of the target.</param>
-/// <param name="Measured">The number of running tasks with a value. For a total: the number of nodes with a value.</param>
-/// <param name="Missing">The number of running tasks without a value. For a total: the number of nodes whose part is missing.</param>
-/// <param name="IsTotal">Whether the value belongs to the complete service, and not to single tasks.</param>
+/// <summary>A service's measured load for one scaling target.</summary>
+/// <param name="Sum">The sum of the reported values, in the target's unit.</param>
+/// <param name="Measured">The number of running tasks (or nodes, for a total) that have reported a value.</param>
+/// <param name="Missing">The number of running tasks (or nodes, for a total) whose value is missing.</param>
+/// <param name="IsTotal">Whether the value is a service-wide total rather than a per-task measurement.</param>
 internal sealed record SourceLoad(ScalingTarget Target, double Sum, int Measured, int Missing, bool IsTotal)
 {
-    /// <summary>Gets whether there is a value, and no part of it is missing.</summary>
+    /// <summary>Gets whether at least one value was reported and none are missing.</summary>
     public bool IsKnown => Measured > 0 && Missing == 0;
 
-    /// <summary>Gets how many of the missing tasks have only just started. Their values do not count yet.</summary>
+    /// <summary>Gets the number of tasks counted as missing because they are still warming up.</summary>
     public int Starting { get; init; }
 }

@@ -8,41 +8,42 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The latest reports of the nodes about one service. Old values count as unknown. Not thread-safe.</summary>
+/// <summary>The latest load reports from each node for one service. Stale values are treated as unknown. Not thread-safe.</summary>
 internal sealed class LoadTable
 {
     private const int MaxErrorLength = 300;
 
-    // A program without work also uses some CPU time: up to this share of its target.
+    // Idle processes still use some CPU. Usage up to this fraction of the target counts as idle.
     private const double IdleShare = 0.1;
 
-    // A program that starts is busy without any client. Kubernetes has the same default: --horizontal-pod-autoscaler-initial-readiness-delay.
+    // CPU usage during startup doesn't reflect load. Matches the default for Kubernetes'
+    // --horizontal-pod-autoscaler-initial-readiness-delay.
     private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(30);
 
     // Nodes report every 5 s.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(15);
 
-    // The kernel of a DOWN node can still forward connections. But a dead node must not keep a service forever.
+    // A DOWN node's kernel may still be forwarding connections, but a dead node must not block scale-to-zero forever.
     private static readonly TimeSpan DownTime = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan DownTimeWithConnections = TimeSpan.FromHours(1);
 
     private readonly HashSet<string> _nodesWithConnections = new(StringComparer.Ordinal);
     private Dictionary<string, DateTimeOffset> _downSince = new(StringComparer.Ordinal);
 
-    // The key is the source, and the task or the node.
+    // Keyed by source plus task or node ID.
     private readonly SortedDictionary<string, (LoadValue Value, DateTimeOffset At)> _values = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (ServiceTraffic Traffic, ulong Version, DateTimeOffset At)> _traffic = new(
         StringComparer.Ordinal
     );
 
-    // Each report and each change of a node updates these sets. They are computed again only for another version.
+    // Updated incrementally on reports and node changes, and rebuilt only when the version changes.
     private SilentNodes? _silent;
     private SilentNodes? _silentForVersion;
 
-    // Null after a change of a DOWN node.
+    // Cached, and reset to null whenever a DOWN node changes.
     private DateTimeOffset? _lostClientsUntil;
 
-    /// <summary>Stores the report of a node. Ignores sources that the service does not use, and everything that this node cannot know.</summary>
+    /// <summary>Stores a node's report, ignoring sources the service doesn't use and data the node couldn't legitimately have.</summary>
     /// <returns>The traffic that was accepted, or null.</returns>
     public ServiceTraffic? Add(
         string nodeId,
@@ -99,7 +100,7 @@ internal sealed class LoadTable
         return traffic;
     }
 
-    /// <summary>Processes a change of the sets of nodes.</summary>
+    /// <summary>Handles a node being added, removed, or going up or down.</summary>
     public void OnNodeChanged(string nodeId, NodeSets nodes)
     {
         SetReported(nodeId, _traffic.TryGetValue(nodeId, out var last) ? last.Version : null);
@@ -114,7 +115,9 @@ internal sealed class LoadTable
         }
     }
 
-    /// <summary>Gets whether a DOWN node can still have clients of the service. Its time starts with the first call that finds it DOWN.</summary>
+    /// <summary>
+    /// Determines whether a DOWN node may still have clients of the service. Its grace period starts when this method first sees it DOWN.
+    /// </summary>
     public bool HasLostClients(NodeSets nodes, DateTimeOffset now)
     {
         if (_lostClientsUntil is null)
@@ -129,7 +132,7 @@ internal sealed class LoadTable
         return now < _lostClientsUntil;
     }
 
-    /// <summary>Deletes the reports that are too old.</summary>
+    /// <summary>Discards stale reports.</summary>
     public void Expire(DateTimeOffset now)
     {
         foreach (var expired in _values.Where(v => now - v.Value.At > MaxAge).ToList())
@@ -144,9 +147,11 @@ internal sealed class LoadTable
         }
     }
 
-    /// <summary>Gets the ids of the nodes that can send clients to the service, but have not reported them. Do not change the set.</summary>
-    /// <param name="nodes">The current states of the nodes.</param>
-    /// <param name="version">The version of the targets that the nodes must have applied. Null for any version.</param>
+    /// <summary>
+    /// Gets the IDs of nodes that can route clients to the service but haven't reported their traffic. Do not modify the set.
+    /// </summary>
+    /// <param name="nodes">The current node states.</param>
+    /// <param name="version">The targets version that nodes must have applied, or null to accept any version.</param>
     public SortedSet<string> FindSilent(NodeSets nodes, ulong? version = null)
     {
         if (version is null)
@@ -160,10 +165,10 @@ internal sealed class LoadTable
     }
 
     /// <summary>Gets the load for a target.</summary>
-    /// <param name="settings">The settings of the service.</param>
-    /// <param name="running">The running tasks of the service.</param>
+    /// <param name="settings">The service's scaling settings.</param>
+    /// <param name="running">The service's running tasks.</param>
     /// <param name="silentNodes">The number of nodes that have not reported their connections.</param>
-    /// <returns>The load, and the first error that a node has reported for a missing value.</returns>
+    /// <returns>The load, and the first error reported for a missing value.</returns>
     public (SourceLoad Load, string? Error) Read(
         ScalingTarget target,
         ScalingSettings settings,
@@ -188,7 +193,7 @@ internal sealed class LoadTable
 
         if (target.Metric is not null && !settings.HasEndpointInTasks)
         {
-            // All nodes read the same queue, so one value is sufficient.
+            // Every node reads the same service-wide metric, such as a queue length, so one value is enough.
             LoadValue[] all = [.. _values.Values.Select(static v => v.Value).Where(v => v.Source == target.Source && v.TaskId.Length == 0)];
             double[] totals = [.. all.Where(static v => v.Error.Length == 0).Select(static v => v.Value)];
             return (
@@ -222,7 +227,7 @@ internal sealed class LoadTable
         return (new SourceLoad(target, sum, measured, running.Count - measured, false) { Starting = starting }, error);
     }
 
-    /// <summary>Gets the slots whose tasks have clients or work. Used memory shows neither.</summary>
+    /// <summary>Gets the slots whose tasks are serving clients or doing work. Memory usage indicates neither and is ignored.</summary>
     public ulong[] FindBusySlots(ScalingSettings settings, IEnumerable<ClusterTask> running)
     {
         HashSet<string> withClients = [.. _traffic.Values.SelectMany(static t => t.Traffic.BusyTaskIds)];
@@ -262,14 +267,14 @@ internal sealed class LoadTable
         _silentForVersion?.SetReported(nodeId, version);
     }
 
-    // Each node can have published ports or a gateway.
+    // Published ports and gateways can receive clients on any node.
     private static bool CanHaveClients(Node node, ServiceSpec spec) =>
         NetworkUsers.NeedsIngress(spec.Endpoint)
         || ScalingSettings.HasGateway(spec)
         || node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id));
 
-    // Only managers read a URL. Without a page, the value comes from an application. A worker can claim to run any program. So its claim counts
-    // only if the stored spec shows that the service is declared work of an application.
+    // Only managers scrape a metrics URL. Without one, the value comes from the application. A worker can claim to host any application, so
+    // trust it only if the stored spec confirms that the service is application-declared, or if the worker runs one of its tasks.
     private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state)
     {
         if (node.Role == NodeRole.Manager)
@@ -288,7 +293,7 @@ internal sealed class LoadTable
         return declaresService || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running);
     }
 
-    // Gets the measured amount for a value of 1. During an update, tasks can have different reservations.
+    // Gets the divisor that converts a raw measurement to the target's unit. Reservations can differ between tasks during an update.
     private static double GetUnit(ScalingTarget target, ClusterTask task)
     {
         ResourceRequirements? resources = task.Spec?.Resources;
@@ -321,7 +326,7 @@ internal sealed class LoadTable
 
         public SortedSet<string> Ids { get; } = new(StringComparer.Ordinal);
 
-        // The version is null if the node has no report.
+        // The version is null if the node hasn't reported.
         public void SetReported(string nodeId, ulong? reported) =>
             _ = nodes.Up.Contains(nodeId) && (reported is null || (Version ?? reported) != reported) ? Ids.Add(nodeId) : Ids.Remove(nodeId);
     }

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>The ids of the nodes that are DOWN, and of the other nodes. All services that scale share them. Not thread-safe.</summary>
+/// <summary>Node IDs partitioned by whether the node is DOWN. Shared by all autoscaled services. Not thread-safe.</summary>
 internal sealed class NodeSets
 {
     /// <summary>Gets the nodes that are not DOWN.</summary>
@@ -13,9 +13,11 @@ internal sealed class NodeSets
     public HashSet<string> Down { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Stores the state of a node.</summary>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <param name="node">The node. Null if it was removed.</param>
-    /// <returns>True if a set has changed. Then call <see cref="LoadTable.OnNodeChanged"/> for each table.</returns>
+    /// <param name="nodeId">The node ID.</param>
+    /// <param name="node">The node, or null if it was removed.</param>
+    /// <returns>
+    /// True if either set changed, in which case the caller must call <see cref="LoadTable.OnNodeChanged"/> on each table.
+    /// </returns>
     public bool Set(string nodeId, Node? node)
     {
         if (node is null)

@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Chooses the number of replicas of a service from its load. <see cref="ScalingSettings"/> reads the labels.</summary>
+/// <summary>Autoscales services based on load. Configured through the labels that <see cref="ScalingSettings"/> reads.</summary>
 internal sealed class ScalingFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScalingRecords.Kind];
@@ -25,7 +25,7 @@ internal sealed class ScalingFeature : BuiltInFeature
 
         if (change.Cause == SpecCause.NewVersion)
         {
-            // A new service also gets its first versions in this way. It has nothing to roll back to.
+            // A new service's initial secret and config versions also arrive this way, when it has nothing to roll back to.
             bool hasRun = ScalingWrite.ReadStatus(state, change.Service.Id).Decisions.Count > 0;
             return hasRun ? WakeForTest(change) : change;
         }
@@ -58,7 +58,7 @@ internal sealed class ScalingFeature : BuiltInFeature
     public override bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) =>
         ScalingWrite.HasOnlyScaledSince(state, service, since);
 
-    // The measurement belongs only to the number that scaling has chosen with it.
+    // The busy slots are valid only for the scaling decision they were recorded with.
     public override IEnumerable<ulong> FindBusySlots(IStoreReader state, Service service)
     {
         Api.Ext.ScalingStatus status = ScalingWrite.ReadStatus(state, service.Id);
@@ -77,11 +77,11 @@ internal sealed class ScalingFeature : BuiltInFeature
         manager.LeaderServices.Add("swarm.ext.v1.Scaling", () => Api.Ext.Scaling.BindService(service));
     }
 
-    // During a canary, the previous spec follows the number of replicas. A rollback must not take this for a number that a person entered.
+    // During a canary update, the previous spec tracks the replica count. A rollback must not mistake that for a manual override.
     private static ServiceSpec WithoutEnteredNumber(ServiceSpec earlier) =>
         ScaledReplicas.FindRange(earlier) is null ? earlier : ScaledReplicas.WithChosen(earlier, earlier.Replicated.Replicas);
 
-    // Without a task, the next visitor would be the first to notice that the new spec fails.
+    // Start one replica to test the new spec. Otherwise, the next client would be the first to find out that it's broken.
     private static SpecRequest WakeForTest(SpecRequest change)
     {
         bool isAtZero = ScaledReplicas.FindRange(change.Spec) is { Max: > 0 } && change.Spec.Replicated.Replicas == 0;

@@ -11,19 +11,21 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that scales services. It selects what the nodes measure, passes their reports to an
-/// <see cref="Autoscaler"/> for each service, and stops and wakes services. All state belongs to one leadership term. Not thread-safe.
+/// A deterministic state machine that drives autoscaling. It tells nodes what to measure, feeds their reports to each service's
+/// <see cref="Autoscaler"/>, and scales services to and from zero. State is scoped to one leadership term. Not thread-safe.
 /// </summary>
-/// <param name="read">Gets the committed state. So changes of tasks cause no work between two decisions.</param>
+/// <param name="read">Reads the committed state on demand, so task changes cost nothing between decisions.</param>
 internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
 {
-    /// <summary>The time between two decisions. It is also the time that nodes have to confirm that a service has no clients.</summary>
+    /// <summary>
+    /// The interval between scaling decisions, which is also how long nodes have to confirm that a service has no clients.
+    /// </summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    // A problem is stored or cleared after this time. Values are often missing for a moment, for example after a start.
+    // Debounces reporting and clearing problems, since metrics often go missing briefly, such as after startup.
     private static readonly TimeSpan ProblemDelay = TimeSpan.FromSeconds(15);
 
-    // Each node reports its load within this time.
+    // Long enough for every node to report its load once.
     private static readonly TimeSpan ReportTime = TimeSpan.FromSeconds(6);
 
     private readonly SortedDictionary<string, Entry> _services = new(StringComparer.Ordinal);
@@ -112,7 +114,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         }
     }
 
-    /// <summary>Processes the report of a node.</summary>
+    /// <summary>Processes a node's load report.</summary>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public void Report(string nodeId, IEnumerable<ServiceLoad> loads, DateTimeOffset now)
     {
@@ -135,7 +137,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         }
     }
 
-    /// <summary>Processes the end of a write that changes the number of replicas. The next decision repeats a write that failed.</summary>
+    /// <summary>Handles completion of a replica count write. A failed write is retried at the next decision.</summary>
     public void OnWritten(string serviceId, bool isWritten, DateTimeOffset now)
     {
         if (_services.TryGetValue(serviceId, out Entry? entry))
@@ -164,7 +166,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         }
         else
         {
-            // A user has changed the service, or it has left zero.
+            // Resume routing traffic if a user changed the service or it scaled up from zero.
             bool hasChanged = !Equals(service.SpecVersion, entry.Service.SpecVersion);
             bool opens = hasChanged || (entry.Replicas == 0 && service.Spec.Replicated.Replicas > 0);
             entry.NoStepDownUntil = hasChanged ? now + ReportTime : entry.NoStepDownUntil;
@@ -188,7 +190,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         ];
         SetProblem(entry, FindProblem(tasks, loads, silent.Min is { } first ? state.Get<Node>(first) : null), state, now);
 
-        // A step down could remove the tasks that work, and keep new tasks that fail.
+        // Scaling down mid-update could remove healthy old tasks and keep failing new ones.
         if (
             entry.Service.UpdateStatus?.State
             is UpdateState.Updating
@@ -197,15 +199,15 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
                 or UpdateState.RollbackPaused
         )
         {
-            // Canaries can wait for days. They and one old task are enough then.
+            // Canaries can await promotion for days, so allow scaling down to them plus one old task.
             int needed = entry.Service.HasWaitingCanaries() ? Canaries.GetCount(entry.Service.Spec) + 1 : current;
             entry.Autoscaler.Keep(Math.Min(current, needed), now);
         }
 
-        // A slow start must be able to end, also if its client has left. But tasks that fail can start again forever.
+        // Let a slow start finish even if its client has left. Restarts don't count, since a task can crash-loop forever.
         bool isStarting = running.Length == 0 && tasks.Any(static t => t.GetRestarts() == 0 && !t.ObservedState().IsTerminal());
 
-        // A service that is still closed has waited too long for a node.
+        // If the service is still closed, some node didn't confirm in time that it has no clients.
         bool isInUse =
             (settings.Min == 0 && entry.Loads.HasLostClients(_nodes, now))
             || entry.WasUsed
@@ -213,7 +215,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
             || isStarting
             || entry.IsClosed;
 
-        // Failed tasks never report values. Without clients, they count as idle.
+        // Failed tasks never report metrics, so treat them as idle if there are no clients.
         bool hasFailed = settings.Min == 0 && running.Length == 0 && !isInUse;
         SourceLoad[] values = [.. loads.Select(l => hasFailed && !l.Load.IsTotal ? l.Load with { Measured = 1 } : l.Load)];
         (int replicas, string reason) = entry.Autoscaler.Decide(settings, current, values, isInUse, now);
@@ -229,7 +231,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         }
     }
 
-    // Returns true if the service has returned to the balancers.
+    // Returns true if the service was added back to the load balancers.
     private bool StopOrWake(Entry entry, DateTimeOffset now)
     {
         if (entry.IsWriting)
@@ -349,13 +351,18 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
 
         public bool IsWriting { get; set; }
 
-        /// <summary>A user can allow a step down at any moment. It must know which tasks were busy then.</summary>
+        /// <summary>Defers scale-down after a spec change until fresh reports show which tasks are busy.</summary>
         public DateTimeOffset NoStepDownUntil { get; set; }
 
-        /// <summary>Whether the service has left the balancers. It stays closed while it has no replicas, because its last task needs time to stop.</summary>
+        /// <summary>
+        /// Whether the service has been removed from the load balancers. Stays true at zero replicas, because the last task takes time to
+        /// stop.
+        /// </summary>
         public bool IsClosed { get; private set; }
 
-        /// <summary>The time makes it different from the versions of earlier leaders.</summary>
+        /// <summary>
+        /// The version of the load balancer targets. Time-based, so that it doesn't collide with earlier leaders' versions.
+        /// </summary>
         public ulong TargetsVersion { get; private set; } = (ulong)start.UtcTicks;
 
         public (string Kind, DateTimeOffset Since) Problem { get; set; } = ("", start);
@@ -385,5 +392,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
     }
 }
 
-/// <summary>Send a new list to all nodes. Null if this manager does not know the list, because it is not the leader.</summary>
+/// <summary>
+/// An instruction to send the list of autoscaled services to all nodes. The list is null if this manager isn't the leader.
+/// </summary>
 internal sealed record ScaledServicesChange(ScaledServices? List) : MachineOutput;

@@ -5,7 +5,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Removes the decisions of scaling after their service was removed. Not thread-safe.</summary>
+/// <summary>Deletes the scaling history of removed services. Not thread-safe.</summary>
 internal sealed class ScalingRecordRemoval : IController
 {
     private readonly WorkQueue<string> _services = new();

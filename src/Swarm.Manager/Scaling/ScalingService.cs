@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that receives the load of services. It runs <see cref="ScalingMachine"/> in its mailbox. Thread-safe.</summary>
+/// <summary>The gRPC service that receives load reports. Runs <see cref="ScalingMachine"/> in its mailbox. Thread-safe.</summary>
 internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
 {
     private readonly ScalingMachine _machine;
@@ -18,11 +18,11 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
     private readonly ILogger _logger;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="admission">Writes the new numbers of replicas.</param>
-    /// <param name="publish">Sends the list of the services that scale to all nodes.</param>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="logger">Receives the decisions and the problems.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="admission">Writes new replica counts.</param>
+    /// <param name="publish">Sends the list of autoscaled services to all nodes.</param>
+    /// <param name="mailbox">The mailbox that runs the state machine.</param>
+    /// <param name="logger">Logs scaling decisions and problems.</param>
     public ScalingService(StoreWriter writer, ServiceAdmission admission, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
     {
         _admission = admission;
@@ -32,7 +32,7 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute);
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public override async Task<ReportLoadResponse> Report(ReportLoadRequest request, ServerCallContext context)

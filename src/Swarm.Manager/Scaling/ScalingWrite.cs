@@ -8,20 +8,23 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A write that stores a decision or a problem of scaling. It starts no update, and adds no revision to the history.</summary>
+/// <summary>A write that records a scaling decision or problem without triggering an update or adding a revision.</summary>
 /// <param name="Service">The service at the time of the decision.</param>
-/// <param name="Decision">The new number of replicas, or null.</param>
+/// <param name="Decision">The replica count change, or null.</param>
 /// <param name="Problem">The new problem, or null.</param>
 internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, ScalingProblem? Problem) : MachineOutput
 {
-    /// <summary>Gets the slots that a step down should keep.</summary>
+    /// <summary>Gets the slots to keep when scaling down.</summary>
     public IReadOnlyList<ulong> BusySlots { get; init; } = [];
 
-    /// <summary>Gets what scaling has done with a service.</summary>
+    /// <summary>Gets a service's scaling status and history.</summary>
     public static ScalingStatus ReadStatus(IStoreReader state, string serviceId) =>
         ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(serviceId)));
 
-    /// <summary>Gets whether only decisions of scaling have changed a service since a version. They must not reject the change of a user.</summary>
+    /// <summary>
+    /// Determines whether autoscaling made every change to a service since a given version. Such changes must not cause a version conflict
+    /// for users.
+    /// </summary>
     public static bool HasOnlyScaledSince(IStoreReader state, Service service, ulong version)
     {
         ScalingStatus status = ReadStatus(state, service.Id);
@@ -88,14 +91,14 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
         return true;
     }
 
-    // A user can change the service in the same log entry as a decision. Then only the version of the spec shows this.
+    // If a user's change shares a log entry with a scaling decision, only the spec version reveals it.
     private static bool IsLastChange(ScalingStatus status, Service service) =>
         status.VersionAfter == service.Meta?.Version?.Index && status.SpecVersion == (service.SpecVersion?.Index ?? 0);
 }
 
-/// <summary>A reason why a service cannot scale as it should.</summary>
+/// <summary>A problem that prevents a service from scaling properly.</summary>
 /// <param name="Kind">Identifies the problem, so that it is reported only once. Empty if there is no problem.</param>
-/// <param name="Text">What happened, then what to do, without the last full stop.</param>
+/// <param name="Text">What went wrong and how to fix it, with no trailing period.</param>
 internal sealed record ScalingProblem(string Kind, string Text)
 {
     public static ScalingProblem None { get; } = new("", "");

@@ -21,7 +21,7 @@ public abstract class CronPlanner
     private const int MaxCountedMisfires = 10_000;
     private const string PreviousRuns = "the previous run had not ended";
 
-    // The clocks of two managers differ by less than this. It is not a problem if the new leader is a little behind.
+    // The assumed maximum clock skew between managers. A new leader that lags by less than this isn't reported as a problem.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
 
     private ScheduleStatus _stored = new();
@@ -33,40 +33,43 @@ public abstract class CronPlanner
     /// <summary>Gets whether <see cref="Status"/> differs from the stored status.</summary>
     public bool HasChanged => !Status.Equals(_stored);
 
-    /// <summary>Gets the run that must start now, in the transaction that stores <see cref="Status"/>. Null if there is none.</summary>
+    /// <summary>Gets the run to start in the transaction that stores <see cref="Status"/>, or null if there is none.</summary>
     public PlannedRun? Starting { get; private set; }
 
     /// <summary>Gets when to plan again, or null if no occurrence is left.</summary>
     public DateTimeOffset? Due { get; private set; }
 
-    /// <summary>Gets whether the end of the current run changes the decision.</summary>
+    /// <summary>Gets whether to plan again when the current run finishes.</summary>
     internal bool WaitsForEnd { get; private set; }
 
     /// <summary>Gets the expression and time zone as a nonempty display string. When it changes, the schedule starts over.</summary>
     protected abstract string Rule { get; }
 
-    /// <summary>Gets whether an unfinished run is in the way of the next one, so that <see cref="CronRule.Overlap"/> applies.</summary>
+    /// <summary>Gets whether an unfinished run would overlap the next one, in which case <see cref="CronRule.Overlap"/> applies.</summary>
     protected abstract bool IsRunning { get; }
 
     /// <summary>Gets the number to assign to the next run.</summary>
     protected abstract ulong NextRunNumber { get; }
 
-    /// <summary>Gets whether occurrences are recorded as paused instead of started. Default: false.</summary>
+    /// <summary>Gets whether occurrences are recorded as paused instead of started. The default is false.</summary>
     protected virtual bool IsPaused => false;
 
-    /// <summary>Gets when the current rule took effect. Default: null, which means when it is first planned.</summary>
+    /// <summary>Gets when the current rule took effect. The default is null, meaning when it is first planned.</summary>
     protected virtual DateTimeOffset? ChangedAt => null;
 
-    /// <summary>Gets whether no host can run the work, so that occurrences wait until their deadline. Default: false.</summary>
+    /// <summary>Gets whether no host can run the work, in which case occurrences wait until their deadline. The default is false.</summary>
     protected virtual bool LacksHost => false;
 
-    /// <summary>Gets whether a new run leaves earlier ones running, rather than replacing them. Default: false.</summary>
+    /// <summary>Gets whether a new run leaves earlier ones running instead of replacing them. The default is false.</summary>
     protected virtual bool IsParallel => false;
 
-    /// <summary>Gets how many of the most recent overdue occurrences can still run. Default and minimum: 1.</summary>
+    /// <summary>Gets how many of the most recent overdue occurrences can still run. The default and minimum is 1.</summary>
     protected virtual int MaxCatchUp => 1;
 
-    /// <summary>Gets whether to keep only 5 history entries and count only 100 misfires, for many schedules. Default: false.</summary>
+    /// <summary>
+    /// Gets whether to keep only 5 history entries and count at most 100 misfires, which helps when there are many schedules. The default
+    /// is false.
+    /// </summary>
     protected virtual bool HasShortHistory => false;
 
     /// <summary>Gets the last run's number and start time, for work that can also be started by hand.</summary>
@@ -138,7 +141,8 @@ public abstract class CronPlanner
             return schedule;
         }
 
-        // The leader that has accepted the schedule knew its time zone. Its last offset is right until the next change of daylight saving time.
+        // This leader may lack the time zone that an earlier leader accepted. The last known UTC offset stays correct until the next
+        // daylight saving transition.
         TimeZoneInfo offset = TimeZoneInfo.CreateCustomTimeZone("offset", TimeSpan.FromMinutes(Status.UtcOffsetMinutes), null, null);
         if (Status.Rule == Rule && TryReadRule(offset, out schedule, out _))
         {
@@ -182,18 +186,18 @@ public abstract class CronPlanner
         string rule = Rule;
         if (Status.Rule != rule)
         {
-            // A schedule applies from the last change of its target. So a new schedule starts no run for a time in the past.
+            // A schedule takes effect when its target was last changed, so earlier occurrences never run.
             Status.Rule = rule;
             Status.Handled.Clear();
             return schedule.GetNext(ChangedAt is { } changed && changed < _now ? changed : _now);
         }
 
-        // If the clock was set back, times before the stored one are still to come.
+        // If the clock was set back, the next occurrence may be earlier than the stored one.
         DateTimeOffset? coming = history.GetNext(_now);
         return Status.Next.ToTime() is { } stored && !(coming < stored) ? stored : coming;
     }
 
-    // Returns the first time that stays open.
+    // Returns the first occurrence that is still unhandled.
     private DateTimeOffset? HandleDueTimes(CronRule schedule, ScheduleHistory history, DateTimeOffset first)
     {
         bool runs = IsRunning;
@@ -220,7 +224,7 @@ public abstract class CronPlanner
             next = history.GetNext(planned);
             bool wasBusy = planned <= busyUntil && (runs || !(planned < LastRun?.Start));
 
-            // The time for which a run must wait for the previous one does not make it late.
+            // Time spent waiting for the previous run doesn't count toward the deadline.
             DateTimeOffset possible = wasBusy && schedule.Overlap == CronOverlap.Wait ? busyUntil : planned;
             if (FindObstacle(schedule, planned, wasBusy, isLate: possible <= tooLate || planned < firstKept) is ({ } outcome, { } reason))
             {
@@ -241,7 +245,7 @@ public abstract class CronPlanner
             }
             else
             {
-                // Each plan starts one run. A further time that is due needs the next plan.
+                // Start at most one run per plan. Any other due occurrences wait for the next call.
                 Start(history, planned);
                 return next;
             }
@@ -257,7 +261,7 @@ public abstract class CronPlanner
             return (Outcome.Paused, "the schedule was paused");
         }
 
-        // A person has started this run, or a SwarmKit leader, which keeps no history.
+        // The last run was started manually or by a SwarmKit leader, which keeps no history.
         if (LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
         {
             return (Outcome.Skipped, "another run has started at this time or later");

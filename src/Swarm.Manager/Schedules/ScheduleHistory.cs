@@ -6,22 +6,22 @@ using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
 
 namespace Swarm.Manager;
 
-/// <summary>Records what became of the planned times of a schedule. It does not know how a run is executed. Not thread-safe.</summary>
-/// <param name="status">The stored status. It changes.</param>
-/// <param name="maxEntries">The length of the history. Runs that have not ended stay, also beyond it.</param>
+/// <summary>Records the outcome of each occurrence of a schedule, regardless of how runs are executed. Not thread-safe.</summary>
+/// <param name="status">The schedule status, which is modified in place.</param>
+/// <param name="maxEntries">The maximum history length. Unfinished runs are kept even beyond this limit.</param>
 internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, int maxEntries)
 {
     public const int MaxEntries = 20;
 
     private const int MaxRanges = 8;
 
-    // A run that hangs makes the schedule skip all later times. One slow run is not a problem.
+    // The number of consecutive skips that suggests a hung run rather than just a slow one.
     private const int MaxSkipped = 3;
 
-    /// <summary>Gets the entry of the run that has not ended, or null.</summary>
+    /// <summary>Gets the entry for the unfinished run, or null if there is none.</summary>
     public PlannedRun? Running => status.History.FirstOrDefault(static entry => entry.Outcome == Outcome.Running);
 
-    /// <summary>Gets the first planned time after a time that has not been handled before the clock was set back.</summary>
+    /// <summary>Gets the next occurrence after a given time, skipping any that already ran before the clock was set back.</summary>
     public DateTimeOffset? GetNext(DateTimeOffset after)
     {
         DateTimeOffset? next = schedule.GetNext(after);
@@ -33,10 +33,10 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, 
         return next;
     }
 
-    /// <summary>Finds the earliest of the last planned times in a range. It does not visit all times of a long range.</summary>
-    /// <param name="first">The first planned time of the range.</param>
+    /// <summary>Finds the earliest of the last <c>count</c> occurrences in a range, without enumerating the whole range.</summary>
+    /// <param name="first">The first occurrence in the range.</param>
     /// <param name="now">The end of the range.</param>
-    /// <param name="count">The number of last times.</param>
+    /// <param name="count">The number of trailing occurrences to consider.</param>
     public DateTimeOffset FindFirstOfLast(DateTimeOffset first, DateTimeOffset now, int count)
     {
         for (TimeSpan window = TimeSpan.FromMinutes(1); ; window *= 4)
@@ -59,14 +59,14 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, 
         }
     }
 
-    /// <summary>Gets the end of the handled times that include a time. Null if the time was not handled.</summary>
+    /// <summary>Gets the end of the handled range that contains an occurrence, or null if it hasn't been handled.</summary>
     public DateTimeOffset? FindHandledUntil(DateTimeOffset time) =>
         status.Handled.FirstOrDefault(range => range.First.ToTime() <= time && time <= range.Last.ToTime())?.Last.ToTime();
 
-    /// <summary>Adds a planned time. If no run starts, it joins the last entry that has the same reason.</summary>
+    /// <summary>Records an occurrence. One that starts no run is merged into the previous entry if the outcome and reason match.</summary>
     public PlannedRun Add(DateTimeOffset time, Outcome outcome, string reason = "")
     {
-        // If the clock is ahead, the times that start no run now will still come. So they must stay free.
+        // Mark only occurrences that ran. If the clock is ahead, the others must be able to run once it is corrected.
         if (outcome == Outcome.Running)
         {
             MarkHandled(time);
@@ -101,7 +101,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, 
         return entry;
     }
 
-    /// <summary>Gets the entry that shows that the planned work is not done. Null if the last run has succeeded.</summary>
+    /// <summary>Gets the entry that shows the schedule is failing or stuck, or null if it is healthy.</summary>
     public PlannedRun? FindProblem()
     {
         if (Running is not null && status.History[^1] is { Outcome: Outcome.Skipped, Count: >= MaxSkipped } skipped)

@@ -8,12 +8,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that sends <see cref="SharedObjects"/> to hosts, with long polling. Each manager executes it. Thread-safe.
+/// The gRPC service that delivers <see cref="SharedObjects"/> to hosts through long polling. Runs on every manager. Thread-safe.
 /// </summary>
 internal sealed class SharedDataService(StoreWriter writer, Func<CancellationToken, Task<StoreView>> read, TimeProvider time)
     : SharedData.SharedDataBase
 {
-    // With its next call, the host notices a manager that has lost the others.
+    // Bounds each poll, so that the host's next call detects a manager that has lost quorum.
     private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(2);
 
@@ -50,7 +50,7 @@ internal sealed class SharedDataService(StoreWriter writer, Func<CancellationTok
         }
     }
 
-    // This state can be old. So it must not replace the copy of a host, and it does not prove that there are no data.
+    // The local state may be stale, so it must not overwrite a host's existing copy, and an empty result can't be trusted.
     private SharedDataCopy ReadWithoutQuorum(ReadSharedDataRequest request) =>
         request.KnownVersion.Length == 0 && Select(writer.Committed, request) is { Items.Count: > 0 } earlier
             ? earlier

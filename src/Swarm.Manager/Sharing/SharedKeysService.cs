@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that stores the keys of Data Protection. Only the leader executes it. Thread-safe.</summary>
+/// <summary>The gRPC service that stores Data Protection keys. Runs only on the leader. Thread-safe.</summary>
 internal sealed class SharedKeysService(StoreWriter writer) : SharedKeys.SharedKeysBase
 {
     // All keys must fit into one message.

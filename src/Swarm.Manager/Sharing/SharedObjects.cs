@@ -10,15 +10,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Selects the secrets and configs that each node can read. Their data never change, so their ids identify a version.</summary>
+/// <summary>Selects the secrets and configs that every node may read. Their data is immutable, so their IDs serve as versions.</summary>
 internal static class SharedObjects
 {
-    // Users cannot create a name with a colon.
+    // User-created names can't contain a colon, so this prefix can't collide.
     private const string KeyPrefix = "data-protection:";
 
-    /// <summary>
-    /// Gets the name of the secret for a key. It depends on the content, so that a restore adds exactly the missing keys.
-    /// </summary>
+    /// <summary>Gets the secret name for a key. It is derived from the content so that a restore adds only the missing keys.</summary>
     public static string GetKeyName(ByteString data) => KeyPrefix + Hash(data.Span);
 
     public static SharedDataCopy GetKeys(IStoreReader state)

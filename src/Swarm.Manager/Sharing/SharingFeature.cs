@@ -3,7 +3,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Manager;
 
-/// <summary>Data of which each host of an application has a copy: the keys of Data Protection, and shared configs.</summary>
+/// <summary>Distributes Data Protection keys and shared configs to every application host.</summary>
 internal sealed class SharingFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)

@@ -7,26 +7,26 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Blocks certificates of removed nodes and revoked clients. All managers reject them. Thread-safe.</summary>
+/// <summary>Blocks the certificates of removed nodes and revoked clients on all managers. Thread-safe.</summary>
 /// <remarks>
-/// A node can have several valid certificates: each renewal creates a new one. The state contains only the newest. An older certificate can
-/// expire later, if the validity period of the cluster was longer at that time. So <see cref="ChangeSpec"/> stores when the last
-/// certificate with a longer validity expires. It is an entry of the blacklist with the key <see cref="EarlierValidityKey"/>.
+/// Renewal can leave a node with several valid certificates, but only the newest is stored. If the cluster's validity period has been
+/// shortened, an older one may outlive it. <see cref="ChangeSpec"/> therefore records when the last longer-lived certificate expires, in
+/// the blacklist entry keyed by <see cref="EarlierValidityKey"/>.
 /// </remarks>
 internal static class CertificateBlacklist
 {
     /// <summary>
-    /// The key of the entry that does not block a certificate. Its expiry time is the end of all certificates that were issued before the
-    /// validity period was shortened.
+    /// The key of a sentinel entry that blocks nothing. It expires once all certificates issued before the validity period was shortened
+    /// have expired.
     /// </summary>
     public const string EarlierValidityKey = "swarm.ext.v1.earlier-validity";
 
-    /// <summary>Blocks the certificates with an id. A controller removes the entry some time after the expiry time.</summary>
+    /// <summary>Blocks all certificates issued to an ID. A controller prunes the entry some time after it expires.</summary>
     /// <param name="cluster">The cluster object in this transaction.</param>
-    /// <param name="id">The id in the certificates.</param>
+    /// <param name="id">The ID that the certificates were issued to.</param>
     /// <param name="expiry">
-    /// The expiry time of the last certificate with this id. Null if it is unknown. Then the entry stays forever. If the id is already
-    /// blocked, the later time counts.
+    /// When the last of the certificates expires, or null if unknown, which makes the entry permanent. If the ID is already blocked, the
+    /// later time wins.
     /// </param>
     public static void Add(IStoreTransaction tx, Cluster cluster, string id, Timestamp? expiry)
     {
@@ -36,10 +36,10 @@ internal static class CertificateBlacklist
         tx.Update(With(cluster, id, expiry));
     }
 
-    /// <summary>Blocks all certificates of a node until the last of them has expired.</summary>
+    /// <summary>Blocks all of a node's certificates until the last one expires.</summary>
     /// <param name="cluster">The cluster object in this transaction.</param>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <param name="notAfter">The expiry time of the node's newest certificate. Null if it is unknown.</param>
+    /// <param name="nodeId">The node ID.</param>
+    /// <param name="notAfter">When the node's newest certificate expires, or null if unknown.</param>
     public static void AddNode(IStoreTransaction tx, Cluster cluster, string nodeId, DateTimeOffset? notAfter = null)
     {
         ArgumentNullException.ThrowIfNull(tx);
@@ -63,10 +63,10 @@ internal static class CertificateBlacklist
     }
 
     /// <summary>
-    /// Changes the spec of a cluster. If this shortens the validity period of certificates, the result contains when the last certificate
-    /// with the longer period expires.
+    /// Applies a new cluster spec. If it shortens the certificate validity period, also records when the last longer-lived certificate
+    /// expires.
     /// </summary>
-    /// <param name="cluster">The stored cluster object. It does not change.</param>
+    /// <param name="cluster">The stored cluster object, which is not modified.</param>
     /// <param name="spec">The new spec.</param>
     /// <returns>A copy of the cluster object with the new spec.</returns>
     public static Cluster ChangeSpec(Cluster cluster, ClusterSpec spec, DateTimeOffset now)
@@ -78,7 +78,7 @@ internal static class CertificateBlacklist
         return GetValidity(spec) < before ? With(changed, EarlierValidityKey, Timestamp.FromDateTimeOffset(now.After(before))) : changed;
     }
 
-    // The certificate authority increases shorter periods to the minimum.
+    // The CA raises shorter validity periods to the minimum.
     private static TimeSpan GetValidity(ClusterSpec? spec)
     {
         TimeSpan validity = (spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);

@@ -6,13 +6,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The labels that describe one cluster, and are no settings. So a restore never takes them from a backup.</summary>
+/// <summary>Labels that record facts about a specific cluster rather than settings, and so are never restored from a backup.</summary>
 internal static class ClusterFacts
 {
-    /// <summary>The label of a cluster whose restore is not complete. Its value identifies the backup.</summary>
+    /// <summary>Marks a cluster with an unfinished restore. The value identifies the backup.</summary>
     public const string UnfinishedRestoreLabel = "swarm.restore.unfinished";
 
-    /// <summary>The label of a cluster into which a backup was restored. Its value identifies the first backup.</summary>
+    /// <summary>Marks a cluster that has been restored from a backup. The value identifies the first backup restored.</summary>
     public const string RestoredLabel = "swarm.restore.completed";
 
     public static bool IsFact(string label) =>

@@ -6,32 +6,32 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Reads and writes the unlock key in the cluster object. Like SwarmKit, the cluster stores it as the key of the subsystem
-/// <c>swarm-manager</c>.
+/// Reads and writes the unlock key in the cluster object. As in SwarmKit, it is stored under the <c>swarm-manager</c> subsystem.
 /// </summary>
 internal static class ClusterKeys
 {
     /// <summary>The subsystem name of the unlock key.</summary>
     public const string ManagerSubsystem = "swarm-manager";
 
-    /// <summary>Checks whether the cluster spec requires locked managers.</summary>
-    /// <returns>True if managers must be locked.</returns>
+    /// <summary>Checks whether the cluster spec enables manager autolock.</summary>
+    /// <returns>True if autolock is enabled.</returns>
     public static bool IsLocked(Cluster cluster)
     {
         ArgumentNullException.ThrowIfNull(cluster);
         return cluster.Spec?.EncryptionConfig?.AutoLockManagers ?? false;
     }
 
-    /// <summary>Gets the unlock key of the cluster.</summary>
-    /// <returns>The key. Null if managers are not locked.</returns>
-    /// <exception cref="Core.SwarmException"><see cref="Core.SwarmErrorCode.InvalidArgument"/>: the length of the stored key is not 32
-    /// bytes.</exception>
+    /// <summary>Gets the cluster's unlock key.</summary>
+    /// <returns>The key, or null if autolock is disabled.</returns>
+    /// <exception cref="Core.SwarmException">
+    /// <see cref="Core.SwarmErrorCode.InvalidArgument"/>: the stored key is not 32 bytes long.
+    /// </exception>
     public static UnlockKey? Find(Cluster cluster) =>
         IsLocked(cluster) && cluster.UnlockKeys.FirstOrDefault(IsUnlockKey) is { Key.IsEmpty: false } key
             ? UnlockKey.FromBytes(key.Key.Span)
             : null;
 
-    /// <summary>Converts an unlock key to the form in the cluster object.</summary>
+    /// <summary>Converts an unlock key to its stored form.</summary>
     public static EncryptionKey ToMessage(UnlockKey key)
     {
         ArgumentNullException.ThrowIfNull(key);
@@ -39,12 +39,12 @@ internal static class ClusterKeys
     }
 
     /// <summary>
-    /// Calculates the keys of a cluster after a change of its spec. If locking was enabled or a rotation was requested, the cluster gets a
-    /// new unlock key. If locking was disabled, the unlock key is removed. Keys of other subsystems do not change.
+    /// Computes a cluster's keys after a spec change. Enabling autolock or requesting rotation sets a new unlock key, and disabling
+    /// autolock removes it. Other subsystems' keys are unaffected.
     /// </summary>
     /// <param name="stored">The cluster before the change.</param>
-    /// <param name="isLocked">True if managers must be locked.</param>
-    /// <param name="rotate">True to replace the unlock key. Ignored if managers are not locked, as in SwarmKit.</param>
+    /// <param name="isLocked">Whether autolock is enabled.</param>
+    /// <param name="rotate">True to rotate the unlock key. As in SwarmKit, this is ignored if autolock is disabled.</param>
     /// <param name="fresh">A new key. Used only if the cluster needs one.</param>
     internal static IEnumerable<EncryptionKey> Change(Cluster stored, bool isLocked, bool rotate, UnlockKey fresh)
     {

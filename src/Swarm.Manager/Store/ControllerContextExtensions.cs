@@ -6,13 +6,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Lets controllers continue with the other objects if the work on one object fails.</summary>
+/// <summary>Helpers that let a controller skip a failing object and continue with the rest.</summary>
 internal static class ControllerContextExtensions
 {
-    /// <summary>Runs a transaction about an object. If it fails, the error is logged and the object is skipped.</summary>
-    /// <param name="context">The context of the controller.</param>
-    /// <param name="update">Reads and writes the state.</param>
-    /// <returns>False if the controller cannot write more in this turn. Then try again in the next turn.</returns>
+    /// <summary>Runs a transaction for an object. On failure, logs the error and skips the object.</summary>
+    /// <param name="context">The controller context.</param>
+    /// <param name="update">The transaction body.</param>
+    /// <returns>False if this turn has no room for more writes, in which case the caller should retry next turn.</returns>
     public static bool TryUpdateOrSkip(this IControllerContext context, IStoreObject subject, Action<IStoreTransaction> update)
     {
         try
@@ -30,11 +30,14 @@ internal static class ControllerContextExtensions
         }
     }
 
-    /// <summary>Calls a method for each object of a kind. If the method throws, the error is logged and the object is skipped.</summary>
+    /// <summary>Invokes a callback for each object of a kind, logging and skipping any for which it throws.</summary>
     public static void ForEach<T>(this IControllerInitContext context, Action<T> take)
         where T : class, IStoreObject => ForEach(context, context.Head.All<T>(), take);
 
-    /// <summary>Does the same for the resources of one kind. Never read all resources: a queue can have a million of them.</summary>
+    /// <summary>
+    /// Invokes a callback for each resource of one kind, logging and skipping failures. Never enumerate all resources: a job queue can hold
+    /// a million.
+    /// </summary>
     public static void ForEachResource(this IControllerInitContext context, string kind, Action<Resource> take) =>
         ForEach(context, context.Head.ResourcesByKind(kind), take);
 

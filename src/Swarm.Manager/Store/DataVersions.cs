@@ -6,12 +6,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds the versions of secrets and configs that services follow.</summary>
+/// <summary>Resolves the secret and config versions that services follow.</summary>
 internal static class DataVersions
 {
     private static readonly ResourceType[] Types = [ResourceType.Secret, ResourceType.Config];
 
-    /// <summary>Gets a text that identifies all versions of a secret or config.</summary>
+    /// <summary>Gets the key shared by all versions of a secret or config.</summary>
     public static string GetKey(ResourceType type, string name) => (type == ResourceType.Config ? "config/" : "secret/") + name;
 
     /// <summary>Gets the key of a secret or config.</summary>
@@ -30,19 +30,19 @@ internal static class DataVersions
     }
 
     /// <summary>Finds the latest version of a secret or config.</summary>
-    /// <returns>The latest version: see <see cref="DataVersion.Sort"/>.</returns>
+    /// <returns>The latest version, as ordered by <see cref="DataVersion.Sort"/>.</returns>
     public static IStoreObject FindLatest(IStoreReader state, IStoreObject data) =>
         data is Config ? FindLatest<Config>(state, data) : FindLatest<Secret>(state, data);
 
-    /// <summary>Gets the secrets and configs of a task that exist.</summary>
+    /// <summary>Gets the secrets and configs that a task references, skipping any that don't exist.</summary>
     public static IEnumerable<IStoreObject> GetUsed(IStoreReader state, TaskSpec? task) =>
         GetReferences(task).Select(r => Find(state, r.Type, r.Id)).OfType<IStoreObject>();
 
-    /// <summary>Gets whether all secrets and configs of a task exist.</summary>
+    /// <summary>Determines whether every secret and config that a task references exists.</summary>
     public static bool AllExist(IStoreReader state, TaskSpec? task) =>
         GetReferences(task).All(r => !Types.Contains(r.Type) || Find(state, r.Type, r.Id) is not null);
 
-    /// <summary>Finds a secret or config by its id.</summary>
+    /// <summary>Finds a secret or config by ID.</summary>
     public static IStoreObject? Find(IStoreReader state, ResourceType type, string id) =>
         type switch
         {
@@ -52,12 +52,12 @@ internal static class DataVersions
         };
 
     /// <summary>
-    /// Gets the newest versions that were selected for a service, after its spec has changed. A version counts as selected from the moment
-    /// at which the service uses it. So the managers do not select it again after a rollback.
+    /// Gets the newest versions selected for a service as of a spec change. A version counts as selected once the service has used it,
+    /// which keeps the managers from reapplying it after a rollback.
     /// </summary>
     /// <param name="before">The service with its old spec.</param>
     /// <param name="after">The service with its new spec.</param>
-    /// <returns>The ids of the versions, by key.</returns>
+    /// <returns>The version IDs, by key.</returns>
     public static IEnumerable<KeyValuePair<string, string>> GetSelected(IStoreReader state, Service before, Service after)
     {
         IReadOnlyList<string> followed = GetFollowed(after);

@@ -7,12 +7,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds the local volumes that must exist before a task starts on its node. Pure.</summary>
+/// <summary>Finds the local volumes that must already exist for a task to start on its node. Has no side effects.</summary>
 internal static class ExpectedData
 {
     public static DataLocation[] Find(IStoreReader state, ServiceSpec service, ClusterTask task, Node node)
     {
-        // A user may have removed the former service together with its volume a moment ago.
+        // Ignore records from an earlier service, which a user may have just removed along with its volume.
         IEnumerable<DataLocation> written =
             from source in LocalVolumes.GetSources(task.Spec)
             let location = DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service, task, source)))
@@ -26,7 +26,7 @@ internal static class ExpectedData
         ];
     }
 
-    /// <summary>Finds the locations of the writers that a task follows.</summary>
+    /// <summary>Finds the locations of the volumes that a task reads and other services write.</summary>
     public static IEnumerable<DataLocation> FindRead(IStoreReader state, ServiceSpec service, ClusterTask task) =>
         LocalVolumes
             .GetFollowed(service, task.Spec)

@@ -8,13 +8,13 @@ using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager;
 
-/// <summary>Defines the kinds of resources that the managers write themselves.</summary>
+/// <summary>Helpers for the resource kinds that managers write internally.</summary>
 internal static class ManagedKinds
 {
     /// <summary>Creates the extension that defines a kind, if it does not exist. The store rejects resources of an unknown kind.</summary>
     /// <param name="tx">The transaction that creates the resource.</param>
-    /// <param name="kind">The kind. It is also the name of the extension.</param>
-    /// <param name="description">Says what the resources contain.</param>
+    /// <param name="kind">The resource kind, which is also the extension name.</param>
+    /// <param name="description">A description of what the resources contain.</param>
     public static void EnsureExists(IStoreTransaction tx, string kind, string description)
     {
         if (tx.GetByName<Extension>(kind) is null)
@@ -30,7 +30,9 @@ internal static class ManagedKinds
         }
     }
 
-    /// <summary>Reads the payload of a resource. Null if it is missing or not valid, because a manager of another kind can change it.</summary>
+    /// <summary>
+    /// Reads a resource's payload. Returns null if it is missing or invalid, since a different manager implementation may have modified it.
+    /// </summary>
     public static T? ReadPayload<T>(Resource? resource)
         where T : class, IMessage, new()
     {
@@ -44,7 +46,7 @@ internal static class ManagedKinds
         }
     }
 
-    /// <summary>Creates a resource, or replaces its payload. The parameters are as for <see cref="EnsureExists"/>.</summary>
+    /// <summary>Creates a resource or replaces its payload. See <see cref="EnsureExists"/> for the shared parameters.</summary>
     public static void Write(IStoreTransaction tx, string kind, string description, string name, IMessage payload, string? id = null)
     {
         if (tx.GetByName<Resource>(name) is { } stored)

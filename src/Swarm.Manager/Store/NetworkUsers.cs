@@ -9,13 +9,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds what uses the networks of a cluster. Thread-safe.</summary>
+/// <summary>Finds the services and tasks that use a cluster's networks. Thread-safe.</summary>
 public static class NetworkUsers
 {
-    /// <summary>Gets whether tasks with this endpoint must join the ingress network.</summary>
-    /// <param name="endpoint">The requested endpoint of a service, or null.</param>
+    /// <summary>Determines whether tasks with this endpoint must join the ingress network.</summary>
+    /// <param name="endpoint">A service's endpoint spec, or null.</param>
     /// <returns>True if at least one port is published on all nodes.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool NeedsIngress(EndpointSpec? endpoint)
     {
@@ -30,9 +30,9 @@ public static class NetworkUsers
         return false;
     }
 
-    /// <summary>Finds the network for published ports.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <returns>The network. Null if a user removed it.</returns>
+    /// <summary>Finds the ingress network, which serves published ports.</summary>
+    /// <param name="state">The cluster state.</param>
+    /// <returns>The network, or null if a user has removed it.</returns>
     internal static Network? FindIngress(IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -41,14 +41,14 @@ public static class NetworkUsers
             : state.All<Network>().FirstOrDefault(static n => n.IsIngress());
     }
 
-    /// <summary>Finds an object that still needs a network, so that the network cannot be removed.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="networkId">The id of the network.</param>
+    /// <summary>Finds an object whose use of a network prevents its removal.</summary>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="networkId">The network ID.</param>
     /// <returns>
-    /// A <see cref="Service"/>, or a <see cref="ClusterTask"/>: a container that a user attached, or a task that an update
-    /// has not replaced yet. Null if the network can be removed, or does not exist.
+    /// A <see cref="Service"/>, a <see cref="ClusterTask"/> (a manually attached container or a task that an update has yet to replace), or
+    /// null if the network is unused or doesn't exist.
     /// </returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IStoreObject? FindUser(IStoreReader state, string networkId)
     {
@@ -70,7 +70,7 @@ public static class NetworkUsers
         return isIngress ? null : FindTask(state, networkId);
     }
 
-    /// <summary>Gets the networks that a service requests. Old clients set them in the service instead of the task.</summary>
+    /// <summary>Gets the networks that a service requests. Older clients set them on the service spec instead of the task spec.</summary>
     internal static RepeatedField<NetworkAttachmentConfig> GetNetworks(TaskSpec? task, ServiceSpec? service)
     {
 #pragma warning disable CS0612 // Old clients still set this field.
@@ -78,8 +78,8 @@ public static class NetworkUsers
 #pragma warning restore CS0612
     }
 
-    // Each node with tasks of a network is attached to the network, so only the tasks of these nodes are read. The tasks of a removed
-    // service will stop, but the orchestrator may not have written this yet.
+    // Only nodes attached to the network can have tasks on it, so scan just those. Ignore tasks of removed services, which the orchestrator
+    // is about to stop.
     private static ClusterTask? FindTask(IStoreReader state, string networkId) =>
         state.TasksByService("").FirstOrDefault(t => Uses(t, networkId))
         ?? state

@@ -16,15 +16,15 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Makes writes with an idempotency key idempotent. The transaction of a write also stores its result, the receipt. So each later leader
-/// responds to a retry with this result, and changes nothing. A client session has one receipt, which its next write replaces.
+/// Deduplicates writes that carry an idempotency key. Each write stores its result as a receipt in the same transaction, so any later
+/// leader can answer a retry without reapplying it. Only the latest receipt is kept for each client session.
 /// </summary>
 internal static class Receipts
 {
-    /// <summary>The kind of the resources.</summary>
+    /// <summary>The resource kind for receipts.</summary>
     public const string Kind = "swarm.ext.v1.receipt";
 
-    /// <summary>The maximum number of receipts. A new one replaces the oldest one.</summary>
+    /// <summary>The maximum number of receipts, beyond which the oldest is evicted.</summary>
     public const int MaxReceipts = 256;
 
     // A receipt is always written to the newer half of the ring, so it outlasts this many new ones.
@@ -36,8 +36,8 @@ internal static class Receipts
 
     private static readonly ResourceRing Ring = new("receiptlog", MaxReceipts);
 
-    /// <summary>Runs a write, unless an earlier attempt of the call has run it.</summary>
-    /// <returns>The result of the write. Each reader of the cluster can read it, so it must not be secret.</returns>
+    /// <summary>Runs a write unless an earlier attempt of the same call already did.</summary>
+    /// <returns>The result of the write. It is visible to anyone with read access to the cluster, so it must not contain secrets.</returns>
     public static T WriteOnce<T>(IStoreTransaction tx, ServerCallContext context, Func<T> write)
         where T : class, IMessage, new()
     {
@@ -51,7 +51,7 @@ internal static class Receipts
         return result;
     }
 
-    /// <summary>Runs a write without a result, unless an earlier attempt of the call has run it.</summary>
+    /// <summary>Runs a write that has no result, unless an earlier attempt of the same call already did.</summary>
     public static void WriteOnce(IStoreTransaction tx, ServerCallContext context, Action write)
     {
         if (Find<Empty>(tx, context) is null)
@@ -61,7 +61,7 @@ internal static class Receipts
         }
     }
 
-    /// <summary>Finds the result of an earlier attempt of a call. Null if there is none.</summary>
+    /// <summary>Returns the result of an earlier attempt of a call, or null if there is none.</summary>
     /// <exception cref="SwarmException">An earlier attempt may have been applied, but its receipt is gone.</exception>
     public static T? Find<T>(IStoreTransaction tx, ServerCallContext context)
         where T : class, IMessage, new()
@@ -119,7 +119,7 @@ internal static class Receipts
         );
     }
 
-    /// <summary>Gets the number, within its session, of the write that a receipt records.</summary>
+    /// <summary>Gets the per-session sequence number of the write that a receipt records.</summary>
     public static ulong GetNumber(Resource receipt) =>
         receipt.Annotations.Labels.TryGetValue(NumberLabel, out string? digits)
         && ulong.TryParse(digits, CultureInfo.InvariantCulture, out ulong number)
@@ -146,7 +146,7 @@ internal static class Receipts
         }
     }
 
-    // The hash limits the length, and hides the key from other callers.
+    // Hashing bounds the name's length and hides the key from other callers.
     private static (string Name, ulong Number)? FindKey(ServerCallContext context)
     {
         if (context.RequestHeaders?.GetValue(RetryProtocol.KeyHeader) is not { Length: > 0 } key)

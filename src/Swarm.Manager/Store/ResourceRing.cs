@@ -5,19 +5,19 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Keeps the last resources of a kind, without reading all of them for each new one. Thread-safe.</summary>
-/// <remarks>The ids count down. So the newest resource is the first one with the prefix, and the id of the oldest one follows from it.</remarks>
-/// <param name="idPrefix">The start of the ids: ten letters, so that the ids have the usual length.</param>
+/// <summary>A ring buffer that retains the most recent resources of a kind without scanning them on each insert. Thread-safe.</summary>
+/// <remarks>IDs count down, so the newest resource sorts first under the prefix and the oldest ID can be computed from it.</remarks>
+/// <param name="idPrefix">The ID prefix. Use ten letters to produce IDs of the standard length.</param>
 /// <param name="capacity">The maximum number of resources.</param>
 internal sealed class ResourceRing(string idPrefix, int capacity)
 {
     private const long FirstNumber = 899_999_999_999_999;
 
-    // Only a guess, because the transaction can fail, and another leader can write.
+    // Only a hint, since the transaction may fail or another leader may write.
     private long _newest;
 
     /// <summary>Removes the oldest resource if the ring is full.</summary>
-    /// <returns>The id for the next resource.</returns>
+    /// <returns>The ID for the next resource.</returns>
     public string MakeRoom(IStoreTransaction tx)
     {
         long next = FindNewest(tx) - 1 ?? FirstNumber;
@@ -30,12 +30,12 @@ internal sealed class ResourceRing(string idPrefix, int capacity)
         return GetId(next);
     }
 
-    /// <summary>Finds the resource that has <paramref name="age"/> newer ones. Older resources have higher ids.</summary>
+    /// <summary>Finds the resource that is <paramref name="age"/> positions behind the newest. Older resources have higher IDs.</summary>
     public Resource? Find(IStoreTransaction tx, int age) => FindNewest(tx) is { } newest ? tx.Get<Resource>(GetId(newest + age)) : null;
 
     private string GetId(long number) => string.Create(CultureInfo.InvariantCulture, $"{idPrefix}{number:D15}");
 
-    // After a search, the transaction must copy each tree node that it changes again.
+    // Try the hint first, because a prefix search forces the transaction to recopy every tree node it modifies afterward.
     private long? FindNewest(IStoreTransaction tx)
     {
         long guess = Volatile.Read(ref _newest);

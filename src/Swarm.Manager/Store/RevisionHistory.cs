@@ -9,14 +9,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Stores the specs that services had. Thread-safe.</summary>
+/// <summary>Stores each service's spec history. Thread-safe.</summary>
 /// <remarks>
-/// A new service has no stored revisions, because it contains its only spec itself. A change stores the old spec, if it is not stored yet,
-/// and the new spec, in the same transaction. <see cref="ServiceRevisions"/> explains the stored form.
+/// A new service has no stored revisions, since its only spec is on the service itself. Each change stores the new spec and, if needed, the
+/// old one in the same transaction. See <see cref="ServiceRevisions"/> for the storage format.
 /// </remarks>
 internal static class RevisionHistory
 {
-    // The author of a change without a caller, for example after a new version of a secret.
+    // The author recorded for automatic changes, such as picking up a new secret version.
     private const string Managers = "the managers";
 
     /// <summary>Gets the complete history of a service.</summary>
@@ -28,13 +28,14 @@ internal static class RevisionHistory
         return ServiceRevisions.Complete(service, GetStored(state, service.Id));
     }
 
-    /// <summary>Adds the new spec of a service to its history.</summary>
+    /// <summary>Adds a service's new spec to its history.</summary>
     public static void Add(IStoreTransaction tx, Service before, Service after)
     {
         ServiceSpec? spec = ServiceRevisions.Redact(after.Spec);
         if (spec is null || spec.Equals(ServiceRevisions.Redact(before.Spec)))
         {
-            // A client has written the same spec again. The service loses its previous version, which leads to the author and the time.
+            // Even rewriting an identical spec overwrites the previous spec version, which is needed to look up the author and time, so
+            // save the history first.
             if (before.PreviousSpec is not null)
             {
                 StoreAll(tx, before);
@@ -62,8 +63,8 @@ internal static class RevisionHistory
     }
 
     /// <summary>
-    /// Stores the revisions that only the service object contains. Call this method before a change that removes a spec from the object.
-    /// Their numbers then stay the same.
+    /// Persists the revisions that exist only on the service object. Call this before a change drops a spec from the object, to keep
+    /// revision numbers stable.
     /// </summary>
     /// <param name="service">The service before the change.</param>
     /// <returns>The complete history, ordered by number.</returns>
@@ -82,7 +83,7 @@ internal static class RevisionHistory
         return history;
     }
 
-    /// <summary>Copies the authors from the records of changes to the stored revisions of a service, because revisions stay longer.</summary>
+    /// <summary>Copies authors from a service's change records to its stored revisions, which are retained longer.</summary>
     public static void StoreAuthors(IStoreTransaction tx, string serviceId)
     {
         var records = ChangeRecords.Read(tx.ByNamePrefix<Resource>(ChangeRecords.GetNamePrefix(serviceId))).ToList();

@@ -6,15 +6,15 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>What features have added to a spec, as far as the orchestration must know it. Thread-safe.</summary>
-/// <remarks>These answers follow from the stored objects alone. So they do not depend on the features of the present leader.</remarks>
+/// <summary>Exposes the feature-specific spec details that orchestration needs. Thread-safe.</summary>
+/// <remarks>The results depend only on stored objects, not on which features the current leader has.</remarks>
 internal static class SpecFacts
 {
-    /// <summary>Gets whether the managers have chosen the number of replicas, and not a user.</summary>
+    /// <summary>Determines whether the replica count was set by autoscaling rather than by a user.</summary>
     public static bool HasChosenReplicas(this ServiceSpec spec) =>
         LabelValues.Find(spec.Annotations, ScaledReplicas.ChosenLabel) is not null;
 
-    /// <summary>Gets whether the update of a service also monitors the tasks that replace no older task.</summary>
+    /// <summary>Determines whether a service's update also monitors new tasks that aren't replacements.</summary>
     public static bool TestsAllNewTasks(this Service service) =>
         service.HasActiveCanaries() || service.UpdateStatus.GetReason() == StatusReason.UpdateFromZero;
 }

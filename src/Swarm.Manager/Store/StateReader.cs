@@ -6,18 +6,17 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Selects the state for the reads of a service. Thread-safe.</summary>
-/// <param name="writer">Has the last state that this manager received.</param>
-/// <param name="read">Returns the current state of the cluster.</param>
+/// <summary>Chooses the state snapshot that a gRPC service reads from. Thread-safe.</summary>
+/// <param name="writer">Provides this manager's last known state.</param>
+/// <param name="read">Returns the current cluster state.</param>
 internal sealed class StateReader(StoreWriter writer, Func<CancellationToken, Task<StoreView>> read)
 {
     /// <summary>
-    /// Returns the current state. If there is no leader, and the caller accepts an earlier state, returns the last state that this manager
-    /// received.
+    /// Returns the current state, or this manager's last known state if there is no leader and the caller accepts stale reads.
     /// </summary>
     public Task<StoreView> ReadAsync(ServerCallContext context)
     {
-        // A manager that has not read its log yet has no state. To the caller, this must not be an empty cluster.
+        // A manager that hasn't replayed its log yet has no state, which must not be reported as an empty cluster.
         StoreView earlier = writer.Committed;
         return EarlierState.IsUsed(context) && earlier.All<Cluster>().Any() ? Task.FromResult(earlier) : read(context.CancellationToken);
     }

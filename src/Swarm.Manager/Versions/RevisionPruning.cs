@@ -6,9 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.
-/// </summary>
+/// <summary>Prunes each service's oldest revisions beyond the limit, and all revisions of removed services. Not thread-safe.</summary>
 internal sealed class RevisionPruning(OrchestrationOptions options) : IController
 {
     private readonly WorkQueue<string> _services = new();
@@ -66,7 +64,7 @@ internal sealed class RevisionPruning(OrchestrationOptions options) : IControlle
             return [];
         }
 
-        // After a rollback, the current or the previous spec can be an old revision. Both stay, so that their numbers do not change.
+        // After a rollback, the current or previous spec may be an old revision. Keep both so that their numbers stay stable.
         IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(head, service);
         ulong? current = ServiceRevisions.FindCurrent(service, history)?.Number;
         ulong? previous = ServiceRevisions.FindPrevious(service, history)?.Number;

@@ -5,14 +5,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Updates services that follow the latest version of a secret or config, when there is a new version. The update is an ordinary update of
-/// the service. Not thread-safe.
-/// </summary>
+/// <summary>Starts a regular service update when a secret or config that the service follows gets a new version. Not thread-safe.</summary>
 /// <remarks>
-/// Each version is selected only once for a service (<see cref="DataVersions.GetSelected"/>). So if the update fails and is rolled back,
-/// the service keeps its old version until there is a newer one. This controller must run before the orchestrators: then a new service gets
-/// the latest version before its first task is created.
+/// Each version is tried only once per service (see <see cref="DataVersions.GetSelected"/>), so after a rollback the service stays on the
+/// old version until a newer one appears. This controller must run before the orchestrators so that a new service's first task gets the
+/// latest version.
 /// </remarks>
 internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : IController
 {
@@ -53,7 +50,7 @@ internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : ICont
         return !_services.TryProcessAll(context, Update);
     }
 
-    // Returns false if the controller cannot write more in this turn.
+    // Returns false if the current turn has no room for more writes.
     private bool Update(IControllerContext context, string id)
     {
         if (context.Head.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(context.Head, service) is null)
@@ -75,7 +72,7 @@ internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : ICont
         return true;
     }
 
-    // Returns false if the service must be updated in the next log entry.
+    // Returns false if the update must be deferred to the next log entry.
     private bool TryUpdate(IStoreTransaction tx, string id)
     {
         if (tx.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(tx, service) is not { } spec)
@@ -83,7 +80,7 @@ internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : ICont
             return true;
         }
 
-        // The version of a spec is the index of its log entry. Two specs of a service must not have the same version.
+        // A spec's version is its log entry index, and must be unique within the service.
         if (service.SpecVersion?.Index == tx.EntryIndex && !SpecVersions.IsNew(tx, service))
         {
             return false;
@@ -97,8 +94,8 @@ internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : ICont
         return true;
     }
 
-    // An update in progress continues. Its end changes the service, which causes the next attempt. An update or a rollback that has
-    // failed keeps its status, because that is the more urgent problem.
+    // Leave an in-progress update alone, since its completion triggers another attempt. Also keep the status of a failed update or
+    // rollback, which is the more urgent problem.
     private static void Pause(IStoreTransaction tx, Service service, string reason)
     {
         string message = $"update paused, because the service cannot use a new version: {reason}";

@@ -7,11 +7,11 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Manager;
 
-/// <summary>Replaces the secrets and configs of a service by their latest versions.</summary>
+/// <summary>Replaces a service's secrets and configs with their latest versions.</summary>
 internal static class VersionSelection
 {
-    /// <summary>Selects the latest versions that a service follows and does not use yet.</summary>
-    /// <returns>The new spec. Null if the service does not need another spec.</returns>
+    /// <summary>Selects any newer versions of the secrets and configs that a service follows.</summary>
+    /// <returns>The new spec, or null if no change is needed.</returns>
     public static ServiceSpec? SelectLatest(IStoreReader state, Service service)
     {
         IReadOnlyList<string> followed = DataVersions.GetFollowed(service);
@@ -40,7 +40,7 @@ internal static class VersionSelection
         return latest.Count == 0 ? null : service.Spec.WithTask(Replace(task, latest));
     }
 
-    // A restored service has no history. Only the time of its rollback shows which versions it has tried.
+    // A restored service has no history, so infer which versions it has already tried from the rollback time.
     private static bool WasRolledBackBeforeRestore(IStoreReader state, Service service, IStoreObject version)
     {
         UpdateStatus? status = service.UpdateStatus;

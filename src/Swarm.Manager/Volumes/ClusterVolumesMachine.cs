@@ -8,9 +8,9 @@ using State = Swarm.Api.VolumePublishStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides which calls to storage plugins the volumes of the cluster need. The stored objects contain all that it must know, so the next
-/// leader repeats a call whose result was not written. Plugins accept repeated calls. Each volume has at most one call in flight, and failed
-/// calls are repeated with exponential backoff. Deterministic state machine without clock or I/O. Not thread-safe.
+/// A deterministic state machine, with no clock or I/O, that plans storage plugin calls for cluster volumes. Calls are idempotent and
+/// derived from stored state, so a new leader reissues any whose result wasn't recorded. Each volume has at most one call in flight, and
+/// failures are retried with exponential backoff. Not thread-safe.
 /// </summary>
 internal sealed class ClusterVolumesMachine : ILeaderMachine
 {
@@ -21,7 +21,7 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     private readonly Dictionary<string, VolumeCall> _inFlight = new(StringComparer.Ordinal);
     private readonly Dictionary<VolumeAction, (int Attempts, DateTimeOffset Due)> _failed = [];
 
-    // The ids that plugins use for nodes, also for nodes that were removed in this leadership term.
+    // Plugin-specific node IDs, including those of nodes removed during this leadership term.
     private readonly Dictionary<(string NodeId, string Plugin), string> _nodeIds = [];
     private IStoreReader? _view;
 
@@ -85,8 +85,8 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
         }
     }
 
-    /// <summary>Processes the end of a call, after its result was written.</summary>
-    /// <param name="call">The call. Calls of an earlier leadership term are ignored.</param>
+    /// <summary>Handles completion of a call, once its result has been written.</summary>
+    /// <param name="call">The call. Calls from an earlier leadership term are ignored.</param>
     /// <param name="isDone">False if the call or the write failed.</param>
     public void OnEnded(VolumeCall call, bool isDone, DateTimeOffset now)
     {
@@ -111,7 +111,7 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
         Check(action.VolumeId, now);
     }
 
-    // Starts the next call of a volume, or sets a timer for it.
+    // Starts or schedules a volume's next call.
     private void Check(string volumeId, DateTimeOffset now)
     {
         if (_inFlight.ContainsKey(volumeId))
@@ -170,12 +170,12 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
             ));
     }
 
-    // Plugins reject a volume for one node while it is attached to another node.
+    // Plugins refuse to attach a single-node volume that is still attached elsewhere.
     private static bool CanPublish(Volume volume, VolumePublishStatus status) =>
         volume.Spec?.AccessMode?.Scope == VolumeAccessMode.Types.Scope.MultiNode
         || volume.PublishStatus.All(s => s.NodeId == status.NodeId || s.State == State.PendingPublish);
 
-    // Without the id of a removed node, a plugin detaches the volume from all nodes. So this call must wait for the other nodes.
+    // If a removed node's plugin ID is unknown, the call detaches the volume from all nodes, so wait until no others are using it.
     private bool CanUnpublish(Volume volume, VolumePublishStatus status) =>
         IdOf(status.NodeId, volume).Length > 0
         || volume.PublishStatus.All(s =>
@@ -207,20 +207,23 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     }
 }
 
-/// <summary>An output of <see cref="ClusterVolumesMachine"/>. <see cref="VolumeManager"/> executes it, writes the result, and reports the end.</summary>
-/// <param name="Action">The call.</param>
-/// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
+/// <summary>
+/// A plugin call requested by <see cref="ClusterVolumesMachine"/>. <see cref="VolumeManager"/> executes it, stores the result and reports
+/// completion.
+/// </summary>
+/// <param name="Action">The operation to perform.</param>
+/// <param name="PluginNodeId">The plugin's ID for the node, or empty if unknown.</param>
 /// <param name="Secrets">The secrets that the plugin needs.</param>
 internal sealed record VolumeCall(VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets)
     : MachineOutput;
 
-/// <summary>A call to the controller part of a storage plugin.</summary>
+/// <summary>A call to a storage plugin's CSI controller service.</summary>
 /// <param name="Kind">The kind of call.</param>
-/// <param name="VolumeId">The id of the volume object.</param>
-/// <param name="NodeId">The id of the node. Empty if the call is not about a node.</param>
+/// <param name="VolumeId">The ID of the volume object.</param>
+/// <param name="NodeId">The node ID, or empty if the call doesn't involve a node.</param>
 internal sealed record VolumeAction(VolumeActionKind Kind, string VolumeId, string NodeId = "");
 
-/// <summary>The calls to the controller part of a storage plugin.</summary>
+/// <summary>The operations of a storage plugin's CSI controller service.</summary>
 internal enum VolumeActionKind
 {
     Create,

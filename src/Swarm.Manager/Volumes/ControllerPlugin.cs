@@ -10,15 +10,15 @@ using ServiceType = Swarm.Api.Csi.PluginCapability.Types.Service.Types.Type;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Calls the controller part of a storage plugin. Some plugins have only a node part: then no calls are necessary, and the name of a volume
-/// is also its id, as in SwarmKit.
+/// Calls a storage plugin's CSI controller service. For node-only plugins, the calls are skipped and a volume's name serves as its ID, as
+/// in SwarmKit.
 /// </summary>
 internal sealed class ControllerPlugin(CallInvoker invoker)
 {
     private readonly Csi.Identity.IdentityClient _identity = new(invoker);
     private readonly Csi.Controller.ControllerClient _controller = new(invoker);
 
-    /// <summary>Creates a volume. A repeated call returns the same volume.</summary>
+    /// <summary>Creates a volume. Idempotent: a retry returns the same volume.</summary>
     public async Task<VolumeInfo> CreateAsync(VolumeCall call, CancellationToken cancellationToken)
     {
         VolumeSpec spec = call.Volume.Spec;
@@ -71,7 +71,7 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
     }
 
     /// <summary>Attaches a volume to a node.</summary>
-    /// <returns>The values for the plugin on the node.</returns>
+    /// <returns>The publish context to pass to the node plugin.</returns>
     public async Task<IReadOnlyDictionary<string, string>> PublishAsync(VolumeCall call, CancellationToken cancellationToken)
     {
         if (!await AttachesAsync(cancellationToken))
@@ -117,7 +117,7 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         }
     }
 
-    // A plugin can be replaced by a newer version at any time. So the responses are not stored.
+    // Capabilities aren't cached, because the plugin can be upgraded at any time.
     private async Task<bool> HasControllerAsync(CancellationToken cancellationToken)
     {
         Csi.ProbeResponse probe = await _identity.ProbeAsync(new Csi.ProbeRequest(), cancellationToken: cancellationToken);

@@ -13,10 +13,10 @@ namespace Swarm.Manager;
 /// Requests and releases cluster volumes on nodes, and stops the tasks of drained volumes. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The tasks decide what a node needs. A volume is released only after the work of its last task on the node has ended, because a plugin
-/// can detach the volume immediately. If the node no longer exists, the volume is released without it. The state on each node is
-/// <c>publish_status</c> of the volume, as in SwarmKit. SwarmKit rejects the tasks of a drained volume. Then the managers do not know when
-/// their work ends, so this controller stops them instead. The orchestrators create the replacements.
+/// A node's volumes are derived from its tasks and tracked in each volume's <c>publish_status</c>, as in SwarmKit. Because a plugin may
+/// detach immediately, a volume is released only after its last task on the node has exited or the node has been removed. SwarmKit rejects
+/// a drained volume's tasks, which hides when they actually exit, so this controller shuts them down instead. The orchestrators then
+/// replace them.
 /// </remarks>
 internal sealed class VolumeController : IController
 {
@@ -66,12 +66,12 @@ internal sealed class VolumeController : IController
         {
             null => isUsed ? State.PendingPublish : null,
 
-            // The call to the plugin may be in progress. So it must be reversed.
+            // The publish call may already be in flight, so it has to be undone.
             State.PendingPublish => isUsed ? null : State.PendingUnpublish,
             State.Published when isUsed => null,
             State.Published => isNodeKnown ? State.PendingNodeUnpublish : State.PendingUnpublish,
 
-            // If a new task needs the volume, it waits until the volume is released. Then the volume is requested again.
+            // A new task that needs the volume waits for the release to finish, after which the volume is requested again.
             State.PendingNodeUnpublish => isNodeKnown ? null : State.PendingUnpublish,
             _ => null,
         };

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Manager;
 
-/// <summary>Creates, attaches and deletes cluster volumes with their storage plugins.</summary>
+/// <summary>Creates, attaches and deletes cluster volumes through their storage plugins.</summary>
 internal sealed class VolumeFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)

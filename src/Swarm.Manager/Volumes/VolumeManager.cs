@@ -9,7 +9,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Creates, attaches, detaches and deletes cluster volumes while this manager is the leader. The I/O adapter of <see cref="ClusterVolumesMachine"/>.
+/// The I/O adapter for <see cref="ClusterVolumesMachine"/>. Creates, attaches, detaches and deletes cluster volumes while this manager is
+/// the leader.
 /// </summary>
 internal sealed partial class VolumeManager : IStartable
 {
@@ -19,12 +20,12 @@ internal sealed partial class VolumeManager : IStartable
     private readonly TimeSpan _timeout;
     private readonly ILogger _logger;
 
-    /// <summary>Creates the object. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="plugins">The storage plugins of this machine. Null if there are none.</param>
-    /// <param name="timeout">The timeout for the calls to a plugin.</param>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="logger">Receives errors.</param>
+    /// <summary>Creates the volume manager. Call <see cref="Start"/> to start it.</summary>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="plugins">This machine's storage plugins, or null if there are none.</param>
+    /// <param name="timeout">The timeout for each plugin call.</param>
+    /// <param name="mailbox">The mailbox that runs the state machine.</param>
+    /// <param name="logger">Logs errors.</param>
     public VolumeManager(StoreWriter writer, IVolumePlugins? plugins, TimeSpan timeout, Mailbox mailbox, ILogger logger)
     {
         _plugins = plugins;
@@ -33,17 +34,17 @@ internal sealed partial class VolumeManager : IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, call => mailbox.Observe(RunAsync((VolumeCall)call)));
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    // The method returns void, because no caller waits for it. It reports every result to the state machine.
+    // Runs in the background and reports the outcome to the state machine.
     private async Task RunAsync(VolumeCall call)
     {
         string plugin = call.Volume.Spec?.Driver?.Name ?? "";
 
-        // A late call could attach a volume that the next leader has already detached.
+        // Cancel on leadership loss, or a late call could attach a volume that the next leader has already detached.
         CancellationToken leading = _runner.Leading;
         using var limit = new CancellationTokenSource(_timeout, _runner.Mailbox.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, leading);
@@ -60,7 +61,7 @@ internal sealed partial class VolumeManager : IStartable
         }
         catch (Exception e)
         {
-            // The code of the plugin failed. The volume has the reason, and the state machine tries again.
+            // Record the plugin's error on the volume and let the state machine retry.
             if (leading.IsCancellationRequested)
             {
                 return;
@@ -77,7 +78,7 @@ internal sealed partial class VolumeManager : IStartable
         _runner.Post("volume." + NameOf(call.Action.Kind), write, (error, now) => _machine.OnEnded(call, isDone && error is null, now));
     }
 
-    // Returns the write for the result of the call.
+    // Returns the transaction that stores the call's result.
     private static async Task<Action<IStoreTransaction>> CallAsync(
         ControllerPlugin plugin,
         VolumeCall call,
@@ -101,7 +102,7 @@ internal sealed partial class VolumeManager : IStartable
         }
     }
 
-    // After other errors, the plugin can still be creating the volume (CSI specification, "Error Scheme").
+    // After any other error, the plugin may still be creating the volume (CSI specification, "Error Scheme").
     private static bool IsFinal(Exception error) =>
         error
             is RpcException

@@ -8,12 +8,10 @@ using State = Swarm.Api.VolumePublishStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Writes the results of calls to storage plugins. Each write checks the current state first, because it can have changed during the call.
-/// </summary>
+/// <summary>Stores the results of storage plugin calls. Each write rechecks the state, which may have changed during the call.</summary>
 internal static class VolumeWrites
 {
-    /// <summary>The plugin has created a volume.</summary>
+    /// <summary>Records that the plugin created a volume.</summary>
     public static void SetCreated(IStoreTransaction tx, string volumeId, VolumeInfo info)
     {
         if (tx.Get<Volume>(volumeId) is { } volume && !volume.IsCreated())
@@ -22,7 +20,7 @@ internal static class VolumeWrites
         }
     }
 
-    /// <summary>The plugin has attached a volume to a node.</summary>
+    /// <summary>Records that the plugin attached a volume to a node.</summary>
     public static void SetPublished(IStoreTransaction tx, VolumeAction action, IReadOnlyDictionary<string, string> context)
     {
         if (Find(tx, action, State.PendingPublish) is (var volume, var status))
@@ -31,7 +29,7 @@ internal static class VolumeWrites
         }
     }
 
-    /// <summary>The plugin has detached a volume from a node.</summary>
+    /// <summary>Records that the plugin detached a volume from a node.</summary>
     public static void SetUnpublished(IStoreTransaction tx, VolumeAction action)
     {
         if (Find(tx, action, State.PendingUnpublish) is (var volume, _))
@@ -40,7 +38,7 @@ internal static class VolumeWrites
         }
     }
 
-    /// <summary>A node has released a volume. Does nothing if the managers did not request it.</summary>
+    /// <summary>Records that a node released a volume. Does nothing unless a release was requested.</summary>
     public static void SetReleased(IStoreTransaction tx, string volumeId, string nodeId)
     {
         if (tx.Get<Volume>(volumeId) is { } volume && volume.FindStatus(nodeId) is { State: State.PendingNodeUnpublish } status)
@@ -49,7 +47,7 @@ internal static class VolumeWrites
         }
     }
 
-    /// <summary>A call failed. The reason is stored where users look for it.</summary>
+    /// <summary>Records a failed call's error on the volume, where users can see it.</summary>
     public static void SetProblem(IStoreTransaction tx, VolumeAction action, string reason)
     {
         if (tx.Get<Volume>(action.VolumeId) is not { } volume)
@@ -70,7 +68,7 @@ internal static class VolumeWrites
         }
     }
 
-    /// <summary>The plugin has deleted a volume.</summary>
+    /// <summary>Removes a volume that the plugin has deleted.</summary>
     public static void Remove(IStoreTransaction tx, string volumeId)
     {
         if (tx.Get<Volume>(volumeId) is { PendingDelete: true })

@@ -6,17 +6,19 @@ using Object = Swarm.Api.Objects.Object;
 
 namespace Swarm.Manager;
 
-/// <summary>Converts committed changes to watch messages. Removes keys and secret data, like the responses of the control API.</summary>
+/// <summary>Converts committed changes to watch messages, redacting keys and secret data as the control API does.</summary>
 internal static class WatchEvents
 {
-    /// <summary>Creates the messages for the changes of one log entry. Creates none if no change matches the filter.</summary>
+    /// <summary>Creates messages for the changes in one log entry that match the filter, if any.</summary>
     /// <param name="item">The changes.</param>
-    /// <param name="filter">Selects the changes.</param>
+    /// <param name="filter">The watch filter.</param>
     /// <param name="withOld">True to include the previous object in updates.</param>
-    /// <param name="known">The version that the watcher has reached.</param>
+    /// <param name="known">The last version the watcher has seen.</param>
     /// <param name="maxBytes">The approximate maximum size of one message in bytes.</param>
-    /// <returns>The messages. Only the last message has the version of this log entry. So a watcher that resumes after an earlier message
-    /// receives the complete entry again.</returns>
+    /// <returns>
+    /// The messages. Only the last one carries this entry's version, so a watcher that resumes partway through receives the whole entry
+    /// again.
+    /// </returns>
     public static IEnumerable<WatchMessage> CreateMessages(FeedItem item, WatchFilter filter, bool withOld, ulong known, int maxBytes)
     {
         var message = new WatchMessage();

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Streams of changes for clients.</summary>
+/// <summary>Streams store changes to clients.</summary>
 internal sealed class WatchFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
@@ -12,13 +12,13 @@ internal sealed class WatchFeature : BuiltInFeature
         var options = new WatchOptions();
         options.MaxHistoryBytes = Math.Min(options.MaxHistoryBytes, MemoryBudget.Of(manager.Mailboxes).Bytes / 4);
 
-        // The history notes each entry. To wake the thread pool for this would cost more than the entry itself.
+        // Use a dedicated thread: the history records every log entry, and waking the thread pool would cost more than the entry itself.
         var watch = new WatchService(manager.Writer, manager.CreateVitalMailbox("watch"), options, manager.Group.ReadAsync);
         manager.Parts.Add(watch);
         manager.FindState = watch.FindStateAsync;
         manager.Group.OnFailure(watch.End);
 
-        // Forwarding leaves a watch on this manager unless it is cut off from the leader.
+        // Watches are served locally, and are forwarded only if this manager is cut off from the leader.
         manager.LeaderServices.Add("docker.swarmkit.v1.Watch", () => Api.Watch.BindService(watch));
     }
 }

@@ -8,7 +8,7 @@ using By = Swarm.Api.SelectBy.ByOneofCase;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Selects the changes of a watch. A change is selected if it matches the kind, an action and all filters of at least one entry. Immutable.
+/// Selects the changes that a watch receives. A change must match the kind, action mask and all filters of at least one entry. Immutable.
 /// </summary>
 internal sealed class WatchFilter
 {
@@ -31,7 +31,7 @@ internal sealed class WatchFilter
 
     private readonly List<Func<WatchActionKind, IStoreObject, bool>> _entries;
 
-    /// <summary>Creates the filter of a request.</summary>
+    /// <summary>Creates a filter from a watch request.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the request is invalid.</exception>
     public WatchFilter(WatchRequest request)
     {
@@ -39,13 +39,13 @@ internal sealed class WatchFilter
         Kinds = _entries.Count == 0 ? Enum.GetValues<ObjectKind>() : [.. request.Entries.Select(ParseKind)];
     }
 
-    /// <summary>Gets the kinds of the objects that the filter can select.</summary>
+    /// <summary>Gets the object kinds that the filter can match.</summary>
     public IReadOnlyCollection<ObjectKind> Kinds { get; }
 
-    /// <summary>Checks whether the filter selects a change. A request without entries selects all changes.</summary>
+    /// <summary>Checks whether a change matches the filter. A request with no entries matches everything.</summary>
     public bool Matches(WatchActionKind action, IStoreObject o) => _entries.Count == 0 || _entries.Exists(e => e(action, o));
 
-    /// <summary>Converts an action to its flag in the API.</summary>
+    /// <summary>Converts an action to the corresponding API flag.</summary>
     public static WatchActionKind ToKind(ChangeAction action) =>
         action switch
         {
@@ -76,7 +76,7 @@ internal sealed class WatchFilter
             && Array.TrueForAll(filters, f => f(o));
     }
 
-    // Every unknown name is a kind of custom resources.
+    // Unrecognized names are treated as custom resource kinds.
     private static ObjectKind ParseKind(WatchRequest.Types.WatchEntry entry) =>
         Array.IndexOf(KindNames, entry.Kind) is >= 0 and var known ? (ObjectKind)known : ObjectKind.Resource;
 

@@ -4,12 +4,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The most recent committed changes, without gaps. Thread-safe.</summary>
+/// <summary>A contiguous buffer of the most recent committed changes. Thread-safe.</summary>
 /// <param name="maxChanges">The maximum number of changes to keep.</param>
-/// <param name="maxBytes">The maximum memory that they keep in use, roughly.</param>
+/// <param name="maxBytes">The approximate memory limit, in bytes.</param>
 internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue)
 {
-    // Each item keeps the nodes of the trees that its entry has replaced.
+    // Accounts for the superseded tree nodes that each item keeps alive.
     private const int ItemBytes = 4 * 1024;
     private const int ChangeBytes = 1024;
     private readonly Lock _lock = new();
@@ -17,14 +17,14 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
     private int _changes;
     private long _bytes;
 
-    // The history has all changes after the first of these log indexes, up to the second.
+    // The history covers log indexes from _startIndex (exclusive) to _lastIndex (inclusive).
     private ulong _startIndex;
     private ulong _lastIndex;
     private StoreView? _startState;
     private bool _hasStarted;
     private readonly List<TaskCompletionSource> _waiters = [];
 
-    /// <summary>Adds the next item of the change feed.</summary>
+    /// <summary>Appends the next change feed item.</summary>
     public void Add(FeedItem item)
     {
         lock (_lock)
@@ -59,11 +59,11 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
         }
     }
 
-    /// <summary>Gets the changes after one log index, up to another.</summary>
+    /// <summary>Gets the changes between two log indexes.</summary>
     /// <param name="after">The last index that the caller already has.</param>
     /// <param name="upTo">The last index to return.</param>
     /// <param name="waiter">Completed when the next item is added, if the history has not reached <paramref name="upTo"/> yet.</param>
-    /// <param name="steps">The changes. Null if some of them are no longer in the history.</param>
+    /// <param name="steps">The changes, or null if some have already been evicted.</param>
     /// <returns>False if the history has not reached <paramref name="upTo"/> yet.</returns>
     public bool TryGet(ulong after, ulong upTo, TaskCompletionSource waiter, out IReadOnlyList<FeedItem>? steps)
     {
@@ -80,7 +80,7 @@ internal sealed class WatchHistory(int maxChanges, long maxBytes = long.MaxValue
         }
     }
 
-    /// <summary>Gets a state with the objects after an entry that the history has reached. Null if the history begins later.</summary>
+    /// <summary>Gets the state as of a log index that the history has reached, or null if the index predates the history.</summary>
     public StoreView? FindState(ulong index)
     {
         lock (_lock)

@@ -10,10 +10,9 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that reports changes of the store. It works on every manager and sends each change exactly once, in the order of the
-/// log. If changes were lost, the watch ends with <see cref="SwarmErrorCode.Aborted"/>, and the client must read the objects again. This
-/// happens if the watcher is too slow, or if a snapshot replaced the log of this manager. A watch can resume from a version on any manager
-/// that still has the changes since that version. Thread-safe.
+/// The gRPC service that streams store changes, exactly once and in log order, from any manager. If changes are dropped because the watcher
+/// is too slow or a snapshot replaced the log, the watch fails with <see cref="SwarmErrorCode.Aborted"/> and the client must reread the
+/// objects. A watch can resume on any manager that still has the changes it missed. Thread-safe.
 /// </summary>
 internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartable
 {
@@ -27,11 +26,12 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     private int _watches;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="mailbox">Runs the work of the history.</param>
-    /// <param name="options">Limits. Default: the default values.</param>
-    /// <param name="read">Returns a state that includes all changes that any manager acknowledged, like
-    /// <see cref="RaftProposer.ReadAsync"/>. Default: the committed state of the writer.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="mailbox">The mailbox that records the history.</param>
+    /// <param name="options">The watch limits, or null to use the defaults.</param>
+    /// <param name="read">
+    /// Performs a linearizable read, like <see cref="RaftProposer.ReadAsync"/>. Defaults to the writer's committed state.
+    /// </param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public WatchService(
         StoreWriter writer,
@@ -50,10 +50,11 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         _read = read ?? (_ => Task.FromResult(writer.Committed));
     }
 
-    /// <summary>Starts to record changes.</summary>
+    /// <summary>Starts recording changes.</summary>
     public void Start()
     {
-        // The history begins here. On a busy machine, the mailbox can run much later, and a watch could not resume from before that time.
+        // Subscribe here rather than in the mailbox, which may run much later under load and leave watches unable to resume from earlier
+        // versions.
         FeedReader feed = _writer.Feed.Subscribe();
         Record(feed);
         _following = _mailbox.RunAsync(() => FollowAsync(feed));
@@ -87,13 +88,11 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         }
     }
 
-    /// <summary>
-    /// Ends all current and later watches with an error, because this manager no longer receives changes. Returns immediately.
-    /// </summary>
+    /// <summary>Fails all current and future watches once this manager stops receiving changes. Returns immediately.</summary>
     internal void End() => _mailbox.Post(_stopping.Cancel);
 
-    /// <summary>Ends all watches and stops the service.</summary>
-    /// <returns>Completes when the service has stopped.</returns>
+    /// <summary>Terminates all watches and stops the service.</summary>
+    /// <returns>A task that completes when the service has stopped.</returns>
     public async ValueTask DisposeAsync()
     {
         await _mailbox.InvokeAsync(() =>
@@ -122,7 +121,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         }
     }
 
-    /// <summary>Waits until an entry is applied, and gets a state with the objects after it. Null if the history begins later.</summary>
+    /// <summary>Waits for a log entry to be applied and returns the state as of that entry, or null if it predates the history.</summary>
     internal async Task<StoreView?> FindStateAsync(ulong index, CancellationToken cancellation)
     {
         await WaitForHistoryAsync(index, cancellation);
@@ -139,7 +138,8 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     {
         ulong known = 0;
 
-        // Each item keeps a whole state in memory, and a watch can last for days. So no variable of this method keeps an earlier one.
+        // Each item holds a full snapshot and a watch can run for days, so catch up in a separate function to avoid keeping old items
+        // alive.
         await CatchUpAsync();
         while (await feed.WaitAsync(cancellation))
         {
@@ -166,7 +166,8 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
             ulong reached = start!.Index;
             known = request.ResumeFrom?.Index ?? reached;
 
-            // The client can come from a manager that is ahead of this one. So its version is wrong only if the cluster has not reached it.
+            // The client may have come from a manager that is ahead of this one, so reject its version only if the cluster hasn't reached
+            // it.
             if (known > reached && (await _read(cancellation)).Index < known)
             {
                 throw CreateAbortedError(

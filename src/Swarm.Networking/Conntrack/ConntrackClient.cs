@@ -7,8 +7,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking.Conntrack;
 
 /// <summary>
-/// Reads and deletes tracked connections in one network namespace, like the tool <c>conntrack</c>. The client uses the network namespace of
-/// the thread that creates it (see <see cref="NetworkNamespace.Run{T}"/>). Needs CAP_NET_ADMIN in this namespace. Thread-safe.
+/// Lists and deletes tracked connections, like the <c>conntrack</c> tool. Operates on the creating thread's network namespace (see
+/// <see cref="NetworkNamespace.Run{T}"/>), where it requires CAP_NET_ADMIN. Thread-safe.
 /// </summary>
 public sealed class ConntrackClient : IDisposable
 {
@@ -17,8 +17,8 @@ public sealed class ConntrackClient : IDisposable
     private readonly NetlinkBatch _request = new();
 
     /// <summary>
-    /// Gets all tracked IPv4 and IPv6 connections. The list is not a snapshot, because connections can start and end while the kernel
-    /// creates it.
+    /// Gets all tracked IPv4 and IPv6 connections. The result is not an atomic snapshot, since connections can open and close during the
+    /// dump.
     /// </summary>
     /// <returns>The connections in the network namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
@@ -29,8 +29,10 @@ public sealed class ConntrackClient : IDisposable
         return list;
     }
 
-    /// <summary>Reads the connections of <see cref="GetConnections"/> one by one, without a list.</summary>
-    /// <param name="onlyOpen">Whether to skip TCP connections that have not started completely, or have ended. They need no memory.</param>
+    /// <summary>Like <see cref="GetConnections"/>, but passes each connection to a callback instead of building a list.</summary>
+    /// <param name="onlyOpen">
+    /// Whether to skip TCP connections that are closed or not yet established. Skipped connections cause no allocations.
+    /// </param>
     /// <param name="onConnection">Receives each connection.</param>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal void ReadConnections(bool onlyOpen, Action<TrackedConnection> onConnection)
@@ -50,16 +52,15 @@ public sealed class ConntrackClient : IDisposable
     }
 
     /// <summary>
-    /// Deletes all tracked connections to one server. The kernel then handles the next packet of such a connection like the first one: it
-    /// translates and balances the packet again. Use this after you remove a UDP server. Otherwise the packets of a client that always uses
-    /// the same port continue to go to the removed server. First remove the server from the rules.
+    /// Deletes all tracked connections to a server, so that their next packets go through NAT and load balancing again. Call this after
+    /// removing a UDP server from the rules. Otherwise, clients that reuse a source port keep being routed to it.
     /// </summary>
     /// <param name="server">
-    /// The source address of the replies before any translation: the address of the server itself, not the address that the client uses.
+    /// The server's real address (the source of its replies before NAT), not the address that clients connect to.
     /// </param>
-    /// <param name="protocol">Deletes only connections with this protocol. Default: null, which means all protocols.</param>
-    /// <param name="port">Deletes only connections to this port of the server. Default: 0, which means all ports.</param>
-    /// <returns>The number of deleted connections. Does not include connections that ended during the call.</returns>
+    /// <param name="protocol">The protocol to match, or null (the default) for all protocols.</param>
+    /// <param name="port">The server port to match, or 0 (the default) for all ports.</param>
+    /// <returns>The number of connections deleted, excluding any that expired during the call.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public int Remove(IPAddress server, ProtocolType? protocol = null, ushort port = 0)
     {
@@ -67,8 +68,10 @@ public sealed class ConntrackClient : IDisposable
         return Remove(server, new ConntrackWire.ConntrackServer(server.GetAddressBytes(), (byte?)protocol, port));
     }
 
-    /// <summary>Deletes the tracked connections to a removed server that can move to another one: UDP, and connections without a reply.</summary>
-    /// <param name="server">The address of the server itself, as in <see cref="Remove(IPAddress, ProtocolType?, ushort)"/>.</param>
+    /// <summary>
+    /// Deletes a removed server's connections that can safely be rerouted: UDP flows and connections that haven't seen a reply.
+    /// </summary>
+    /// <param name="server">The server's real address, as in <see cref="Remove(IPAddress, ProtocolType?, ushort)"/>.</param>
     internal void RemoveStale(IPAddress server) =>
         Remove(server, new ConntrackWire.ConntrackServer(server.GetAddressBytes(), null, 0, IsStale: true));
 

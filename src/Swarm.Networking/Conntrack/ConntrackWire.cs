@@ -8,7 +8,7 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Conntrack;
 
-/// <summary>Constants and structures of ctnetlink, from <c>linux/netfilter/nfnetlink.h</c> and <c>nfnetlink_conntrack.h</c>.</summary>
+/// <summary>The ctnetlink constants and structures from <c>linux/netfilter/nfnetlink.h</c> and <c>nfnetlink_conntrack.h</c>.</summary>
 internal static class ConntrackWire
 {
     // NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_…
@@ -53,16 +53,15 @@ internal static class ConntrackWire
     internal static Header HeaderFor(IPAddress? address) => new(address is null ? (byte)0 : LinkWire.FamilyOf(address), 0, 0);
 
     /// <summary>
-    /// Adds a filter, so that the kernel lists fewer connections to other servers. The result must still be checked with
-    /// <see cref="IsToServer"/>, because kernels before 5.8 ignore the filter.
+    /// Adds a kernel-side filter to reduce the size of the dump. Results must still be checked with <see cref="IsToServer"/>, because
+    /// kernels before 5.8 ignore the filter.
     /// </summary>
     internal static void PutFilter(NetlinkBatch batch, in ConntrackServer server)
     {
         uint flags = 0;
         int tuple = batch.BeginNest(Reply);
 
-        // Many kernels have a bug in ctnetlink_filter_match_tuple: with an IPv6 address, they list all other connections instead. So IPv6
-        // addresses are not added to the filter.
+        // Don't filter by IPv6 address: on many kernels, a bug in ctnetlink_filter_match_tuple inverts the match.
         if (server.Address.Length == 4)
         {
             flags |= BySource;
@@ -121,8 +120,8 @@ internal static class ConntrackWire
     }
 
     /// <summary>
-    /// Adds a message that deletes a listed connection. The message contains the id, so that it cannot delete a newer connection with the
-    /// same addresses.
+    /// Adds a message that deletes a listed connection. It includes the connection ID to avoid deleting a newer connection with the same
+    /// tuple.
     /// </summary>
     internal static void PutDeletion(NetlinkBatch batch, in NetlinkMessage listed)
     {
@@ -139,7 +138,9 @@ internal static class ConntrackWire
         batch.End();
     }
 
-    /// <summary>Checks whether data can still flow in at least one direction. Other protocols than TCP are open while they are tracked.</summary>
+    /// <summary>
+    /// Checks whether data can still flow in at least one direction. Non-TCP connections count as open for as long as they are tracked.
+    /// </summary>
     internal static bool IsOpen(in NetlinkMessage message)
     {
         message.Read<Header>(out NetlinkAttributes attributes);
@@ -259,10 +260,10 @@ internal static class ConntrackWire
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct Header(byte Family, byte Version, ushort Resource);
 
-    /// <summary>The server of a connection.</summary>
-    /// <param name="Address">The address in bytes.</param>
-    /// <param name="Protocol">The protocol. Null matches all protocols.</param>
-    /// <param name="Port">The port. 0 matches all ports.</param>
-    /// <param name="IsStale">Matches only connections that can move to another server: UDP, and connections without a reply.</param>
+    /// <summary>Criteria for matching the server side of a connection.</summary>
+    /// <param name="Address">The address bytes.</param>
+    /// <param name="Protocol">The protocol number, or null to match any protocol.</param>
+    /// <param name="Port">The port, or 0 to match any port.</param>
+    /// <param name="IsStale">Whether to match only connections that can be rerouted: UDP flows and those that haven't seen a reply.</param>
     internal readonly record struct ConntrackServer(byte[] Address, byte? Protocol, ushort Port, bool IsStale = false);
 }

@@ -6,7 +6,7 @@ using System.Net.Sockets;
 
 namespace Swarm.Networking.Dns;
 
-/// <summary>Selects the zone for a client by its address, without allocating memory. Immutable and thread-safe.</summary>
+/// <summary>Looks up a client's zone by address without allocating. Immutable and thread-safe.</summary>
 internal sealed class DnsClientZones
 {
     // The offsets of the address in struct sockaddr_in and struct sockaddr_in6.
@@ -27,7 +27,7 @@ internal sealed class DnsClientZones
 
     public IReadOnlyDictionary<IPAddress, DnsZone> Zones { get; }
 
-    /// <summary>Finds the zone for the sender of a UDP message. Null if the client has no own zone.</summary>
+    /// <summary>Returns the zone for a UDP sender, or null if it has no dedicated zone.</summary>
     public DnsZone? Find(SocketAddress client) =>
         _zones.Count == 0
             ? null
@@ -37,12 +37,12 @@ internal sealed class DnsClientZones
                     : client.Buffer.Span.Slice(OffsetV4, 4)
             );
 
-    /// <summary>Finds the zone for the client of a connection. Null if the client has no own zone.</summary>
+    /// <summary>Returns the zone for a TCP client, or null if it has no dedicated zone.</summary>
     public DnsZone? Find(IPAddress? client) => _zones.Count == 0 || client is null ? null : Find(client.GetAddressBytes());
 
     private DnsZone? Find(ReadOnlySpan<byte> address) => _zones.GetValueOrDefault(KeyOf(address));
 
-    // An IPv4 address has the same key as the IPv6 address that a socket for both families shows instead of it (RFC 4291 §2.5.5.2).
+    // Key IPv4 addresses by their IPv4-mapped IPv6 form, which is what dual-stack sockets report (RFC 4291 §2.5.5.2).
     private static UInt128 KeyOf(ReadOnlySpan<byte> address) =>
         address.Length == 4
             ? new UInt128(0, 0xffff_0000_0000UL | BinaryPrimitives.ReadUInt32BigEndian(address))

@@ -7,20 +7,21 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Dns;
 
 /// <summary>
-/// A query that is forwarded or that came over TCP, and its response. Both are in rented arrays. The first two bytes of each array are
-/// reserved for the length prefix of TCP.
+/// Holds a forwarded or TCP query and its response in pooled buffers. The first two bytes of each buffer are reserved for the TCP length
+/// prefix.
 /// </summary>
 internal sealed class DnsExchange(bool isStream) : IDisposable
 {
     private const int LengthBytes = 2;
 
-    // 65,535 bytes plus the length prefix would need a rented array of 128 KiB. With one byte less, 64 KiB are enough.
+    // One byte short of the 65,535-byte maximum, so that the response and its length prefix fit in a 64 KiB pooled array instead of 128
+    // KiB.
     private const int MaxResponseBytes = 64 * 1024 - LengthBytes;
     private readonly byte[] _query = ArrayPool<byte>.Shared.Rent(LengthBytes + DnsResponseWriter.MaxQueryBytes);
     private readonly byte[] _response = ArrayPool<byte>.Shared.Rent(LengthBytes + MaxResponseBytes);
     private int _queryLength;
 
-    /// <summary>Whether the query came over TCP.</summary>
+    /// <summary>Whether the query arrived over TCP.</summary>
     public bool IsStream => isStream;
 
     public Memory<byte> Query => _query.AsMemory(LengthBytes, _queryLength);
@@ -32,7 +33,7 @@ internal sealed class DnsExchange(bool isStream) : IDisposable
 
     public ReadOnlyMemory<byte> Response => _response.AsMemory(LengthBytes, ResponseLength);
 
-    /// <summary>Copies a query that came over UDP.</summary>
+    /// <summary>Copies in a query received over UDP.</summary>
     public void SetQuery(ReadOnlySpan<byte> query)
     {
         query.CopyTo(_query.AsSpan(LengthBytes));
@@ -52,7 +53,7 @@ internal sealed class DnsExchange(bool isStream) : IDisposable
         return _queryLength > 0;
     }
 
-    /// <summary>Reads a response from a connection. Returns false if the connection was closed before.</summary>
+    /// <summary>Reads a response from a connection. Returns false if the connection closed first or the response is too long.</summary>
     public async ValueTask<bool> TryReceiveResponseAsync(Socket connection, CancellationToken cancellationToken)
     {
         ResponseLength = await ReceiveAsync(connection, _response.AsMemory(0, LengthBytes + MaxResponseBytes), cancellationToken);

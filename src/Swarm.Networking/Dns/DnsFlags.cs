@@ -13,22 +13,22 @@ public enum DnsFlags : ushort
     /// <summary>No flags: a query that does not request recursion.</summary>
     None = 0,
 
-    /// <summary>The sender accepts records whose signatures were not checked (CD).</summary>
+    /// <summary>The client asks the server to skip DNSSEC validation (CD).</summary>
     CheckingDisabled = 0x0010,
 
-    /// <summary>The sender checked the signatures (AD).</summary>
+    /// <summary>The sender has validated the DNSSEC signatures (AD).</summary>
     AuthenticData = 0x0020,
 
-    /// <summary>The server can ask other servers (RA).</summary>
+    /// <summary>The server supports recursive queries (RA).</summary>
     RecursionAvailable = 0x0080,
 
-    /// <summary>The client requests that the server asks other servers if necessary (RD).</summary>
+    /// <summary>The client requests recursive resolution (RD).</summary>
     RecursionDesired = 0x0100,
 
-    /// <summary>The response was too long and is incomplete. Repeat the query over TCP (TC).</summary>
+    /// <summary>The response was truncated, and the query should be retried over TCP (TC).</summary>
     Truncated = 0x0200,
 
-    /// <summary>The server is responsible for the name (AA).</summary>
+    /// <summary>The server is authoritative for the name (AA).</summary>
     Authoritative = 0x0400,
 
     /// <summary>The message is a response, not a query (QR).</summary>

@@ -5,11 +5,11 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 
-/// <summary>Forwards queries to the upstream servers, one after the other, until one of them responds.</summary>
+/// <summary>Forwards a query to each upstream server in turn until one answers.</summary>
 internal sealed class DnsForwarder
 {
-    // A message of this size fits into the smallest IPv6 packet (1,280 bytes) with its headers. Larger messages are split into fragments.
-    // If one fragment is lost, the query waits for its timeout.
+    // The largest payload that fits in the minimum IPv6 MTU (1,280 bytes). Larger messages may be fragmented, and one lost fragment makes
+    // the query time out.
     private const int UdpBytes = 1232;
     private readonly DnsServerOptions _options;
     private readonly DnsCounters _counters;
@@ -26,7 +26,7 @@ internal sealed class DnsForwarder
         Upstreams = options.Upstreams;
     }
 
-    /// <summary>The upstream servers. Queries in progress still use the servers that were set when they started.</summary>
+    /// <summary>The upstream servers. Changes don't affect queries already in flight.</summary>
     public IReadOnlyList<IPEndPoint> Upstreams
     {
         get => [.. _upstreams.Select(static u => u.EndPoint)];
@@ -38,9 +38,11 @@ internal sealed class DnsForwarder
         }
     }
 
-    /// <summary>Writes a response in any case, also if all upstream servers fail. Throws only if the server stops.</summary>
+    /// <summary>
+    /// Forwards a query and always writes a response, even if every upstream server fails. Throws only if this server is stopping.
+    /// </summary>
     /// <param name="exchange">Contains the query and receives the response.</param>
-    /// <param name="port">The port of the client.</param>
+    /// <param name="port">The client's source port.</param>
     public async ValueTask ForwardAsync(DnsExchange exchange, int port)
     {
         ushort id = BinaryPrimitives.ReadUInt16BigEndian(exchange.Query.Span);
@@ -93,8 +95,7 @@ internal sealed class DnsForwarder
             {
                 if (await upstream.TryQueryAsync(exchange, retryTruncated, _pending, _counters, _stop))
                 {
-                    // An upstream server that returns SERVFAIL or REFUSED leaves the query to the next one. There is no second round,
-                    // because the responses would be the same.
+                    // On SERVFAIL or REFUSED, try the next server, but skip further rounds because they would get the same answers.
                     hasResponse = true;
                     if (
                         (DnsResponseCode)(exchange.Response.Span[3] & 0xF) is not (DnsResponseCode.ServerFailure or DnsResponseCode.Refused)
@@ -109,7 +110,7 @@ internal sealed class DnsForwarder
         return false;
     }
 
-    // Limits the UDP size in the query to a size that needs no fragments. Returns the size that the client accepts.
+    // Caps the query's advertised UDP payload size to avoid fragmentation. Returns the largest response size the client accepts.
     private int LimitUdpBytes(DnsExchange exchange)
     {
         Span<byte> query = exchange.Query.Span;
@@ -124,9 +125,7 @@ internal sealed class DnsForwarder
     }
 }
 
-/// <summary>
-/// Forwarded queries that have no response yet. If such a query comes back to this server, it is not forwarded again. This prevents loops.
-/// </summary>
+/// <summary>Tracks in-flight forwarded queries, so that one that loops back to this server isn't forwarded again.</summary>
 internal sealed class PendingDnsQueries
 {
     private readonly Lock _gate = new();

@@ -6,13 +6,13 @@ using Swarm.Networking.Dns;
 namespace Swarm.Networking.Internal;
 
 /// <summary>
-/// Reads a DNS message (RFC 1035 §4) with at most one question (RFC 9619). Does not copy the message and does not allocate.
-/// <see cref="DnsWriter"/> writes messages.
+/// A zero-copy, allocation-free reader for a DNS message (RFC 1035 §4) with at most one question (RFC 9619). Use <see cref="DnsWriter"/> to
+/// write messages.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct DnsMessage
 {
-    /// <summary>The size in bytes that every UDP receiver accepts (RFC 1035 §2.3.4).</summary>
+    /// <summary>The UDP message size, in bytes, that every receiver must accept (RFC 1035 §2.3.4).</summary>
     public const int MinUdpBytes = 512;
 
     internal const int HeaderBytes = 12;
@@ -29,27 +29,27 @@ public readonly ref struct DnsMessage
         Edns = edns;
     }
 
-    /// <summary>The id. A response has the same id as its query.</summary>
+    /// <summary>Gets the message ID, which matches a response to its query.</summary>
     public ushort Id => At(0);
 
     internal DnsFlags Flags => (DnsFlags)(At(2) & ~(OpCodeMask | ResponseCodeMask));
 
-    /// <summary>The result of the query.</summary>
+    /// <summary>The response code, including the EDNS extended bits.</summary>
     internal DnsResponseCode ResponseCode => (DnsResponseCode)((HasEdns ? _bytes[Edns + 4] << 4 : 0) | (At(2) & ResponseCodeMask));
 
     /// <summary>Whether the message contains a question.</summary>
     internal bool HasQuestion => At(4) > 0;
 
-    /// <summary>The question. Empty if there is none.</summary>
+    /// <summary>The question, or an empty value if there is none.</summary>
     internal DnsQuestion Question { get; }
 
-    /// <summary>The records in the answer section.</summary>
+    /// <summary>Gets the records in the answer section.</summary>
     public DnsRecords Answers => new(_bytes, _answers, At(6));
 
     /// <summary>Whether the sender supports EDNS (RFC 6891).</summary>
     internal bool HasEdns => Edns > 0;
 
-    /// <summary>The version of EDNS. Only version 0 exists.</summary>
+    /// <summary>The EDNS version. Only version 0 is defined.</summary>
     internal byte EdnsVersion => HasEdns ? _bytes[Edns + 5] : (byte)0;
 
     /// <summary>The largest UDP message in bytes that the sender accepts: at least <see cref="MinUdpBytes"/> (RFC 6891 §6.2.3).</summary>
@@ -58,15 +58,15 @@ public readonly ref struct DnsMessage
     /// <summary>Whether the sender requests DNSSEC signatures (DO, RFC 3225).</summary>
     internal bool DnssecOk => HasEdns && (_bytes[Edns + 6] & 0x80) != 0;
 
-    /// <summary>The position of the type field in the EDNS record. The UDP size follows this field. 0 if there is no EDNS record.</summary>
+    /// <summary>The offset of the EDNS record's type field, which precedes the UDP size, or 0 if there is no EDNS record.</summary>
     internal int Edns { get; }
 
-    /// <summary>Reads and checks a complete message. Never throws, also if the bytes are malformed.</summary>
+    /// <summary>Parses and validates a complete message. Never throws, even on malformed input.</summary>
     /// <param name="bytes">The message. It is not copied, so it must not change while <paramref name="message"/> is in use.</param>
-    /// <param name="message">The message, if the result is true.</param>
+    /// <param name="message">The parsed message, if successful.</param>
     /// <returns>
-    /// False if the message is incomplete, or has several questions or EDNS records. Also false if a name is too long or has invalid
-    /// pointers. Bytes after the end of the message are ignored.
+    /// False if the message is truncated, has multiple questions or EDNS records, or contains a name that is too long or has invalid
+    /// compression pointers. Trailing bytes are ignored.
     /// </returns>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out DnsMessage message)
     {
@@ -97,7 +97,8 @@ public readonly ref struct DnsMessage
 
             if (record.Type == DnsRecordType.Opt)
             {
-                // An EDNS record belongs to the root and is in the additional section. A message has at most one (RFC 6891 §6.1.1).
+                // A message may have only one EDNS record, which must have the root name and be in the additional section (RFC 6891
+                // §6.1.1).
                 if (i < others || edns > 0 || !record.Name.IsRoot)
                 {
                     return false;
@@ -111,14 +112,14 @@ public readonly ref struct DnsMessage
         return true;
     }
 
-    // The default value of this struct has no bytes. All its properties are 0 or empty.
+    // A default instance has no bytes, so its properties read as 0 or empty.
     private ushort At(int offset) => _bytes.IsEmpty ? (ushort)0 : BinaryPrimitives.ReadUInt16BigEndian(_bytes[offset..]);
 }
 
-/// <summary>The question of a DNS message.</summary>
+/// <summary>The question section of a DNS message.</summary>
 internal readonly ref struct DnsQuestion
 {
-    /// <summary>The class of all records on the internet. The other classes are historical (RFC 1035 §3.2.4).</summary>
+    /// <summary>The Internet (IN) class. The other classes are historical (RFC 1035 §3.2.4).</summary>
     internal const ushort Internet = 1;
 
     /// <summary>Matches records of any class.</summary>
@@ -135,10 +136,10 @@ internal readonly ref struct DnsQuestion
     /// <summary>The requested name.</summary>
     public DnsName Name { get; }
 
-    /// <summary>The requested type of records.</summary>
+    /// <summary>The requested record type.</summary>
     public DnsRecordType Type { get; }
 
-    /// <summary>The requested class of records. 1 is the internet.</summary>
+    /// <summary>The requested record class, normally 1 (IN).</summary>
     public ushort Class { get; }
 
     /// <summary>The encoded question.</summary>

@@ -5,22 +5,21 @@ using System.Text;
 namespace Swarm.Networking.Internal;
 
 /// <summary>
-/// A name inside a DNS message. Its parts can be at different positions of the message. Reading and comparing do not copy them. The
-/// comparison ignores the case of ASCII letters (RFC 4343).
+/// A possibly compressed name within a DNS message, read and compared in place. Comparisons ignore ASCII case (RFC 4343).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct DnsName
 {
     /// <summary>
-    /// The maximum length of a name in bytes: the length and text of each label, and a zero at the end (RFC 1035 §2.3.4).
+    /// The maximum encoded length of a name in bytes, including label length prefixes and the terminating zero (RFC 1035 §2.3.4).
     /// </summary>
     internal const int MaxBytes = 255;
 
     private const int MaxLabelBytes = 63;
     private const int Pointer = 0xC0;
 
-    // A name of 255 bytes has at most 127 labels, so it does not need more pointers. Pointers only lead backwards, so each name ends. But
-    // without this limit, thousands of names that each follow thousands of pointers would need much time.
+    // A 255-byte name has at most 127 labels, so it never needs more pointers. Pointers can't loop, but without this cap, thousands of
+    // names with long pointer chains would be expensive to parse.
     private const int MaxPointers = 127;
 
     private readonly ReadOnlySpan<byte> _message;
@@ -42,19 +41,19 @@ public readonly ref struct DnsName
         }
     }
 
-    /// <summary>Creates a name from text.</summary>
+    /// <summary>Creates a name from a string.</summary>
     /// <param name="text">
-    /// Labels of 1 to 63 visible ASCII characters, separated by dots, for example <c>web.backend</c>. A dot at the end is allowed. A
-    /// backslash is not allowed.
+    /// Dot-separated labels of 1 to 63 visible ASCII characters, such as <c>web.backend</c>. A trailing dot is allowed, but backslashes are
+    /// not.
     /// </param>
-    /// <returns>The name, in its own memory.</returns>
-    /// <exception cref="ArgumentException">The text is not a valid name or is too long.</exception>
+    /// <returns>The name, backed by a new buffer.</returns>
+    /// <exception cref="ArgumentException">The name is invalid or too long.</exception>
     public static DnsName Create(string text) => new(Encode(text), 0);
 
-    /// <summary>Checks whether <see cref="Create"/> accepts a text.</summary>
+    /// <summary>Checks whether a string is a valid name for <see cref="Create"/>.</summary>
     public static bool IsValid(string text) => text is not null && TryEncode(text) is not null;
 
-    /// <summary>Compares two names, which can be in different messages. Ignores the case of letters.</summary>
+    /// <summary>Compares two names case-insensitively. They may belong to different messages.</summary>
     /// <returns>True if the names are equal.</returns>
     internal bool Matches(DnsName other)
     {
@@ -75,10 +74,8 @@ public readonly ref struct DnsName
         }
     }
 
-    /// <summary>
-    /// Returns the name as text, without a dot at the end. Bytes that are not visible characters are written as numbers (RFC 1035 §5.1).
-    /// </summary>
-    /// <returns>The text. "." for the root.</returns>
+    /// <summary>Formats the name without a trailing dot. Nonprintable bytes are written as decimal escapes (RFC 1035 §5.1).</summary>
+    /// <returns>The formatted name, or "." for the root.</returns>
     public override string ToString()
     {
         var text = new StringBuilder();
@@ -107,8 +104,7 @@ public readonly ref struct DnsName
     }
 
     /// <summary>
-    /// Reads the name at an offset and moves the offset behind the name. Returns false if the name is incomplete or too long, or if it has
-    /// an invalid pointer.
+    /// Reads a name and advances the offset past it. Returns false if the name is truncated, is too long, or has an invalid pointer.
     /// </summary>
     internal static bool TryRead(ReadOnlySpan<byte> message, scoped ref int offset, out DnsName name)
     {
@@ -139,8 +135,7 @@ public readonly ref struct DnsName
             }
             else if (length >= Pointer && at + 1 < limit)
             {
-                // A pointer leads to an earlier name, which must end before the part that contains the pointer (RFC 1035 §4.1.4). So loops
-                // are not possible.
+                // A pointer's target must end before the segment containing the pointer, which rules out loops (RFC 1035 §4.1.4).
                 end = end < 0 ? at + 2 : end;
                 at = ((length & ~Pointer) << 8) | message[at + 1];
                 if (at >= start || at < DnsMessage.HeaderBytes || ++pointers > MaxPointers)
@@ -161,7 +156,7 @@ public readonly ref struct DnsName
     }
 
     /// <summary>
-    /// Returns the next label and moves the position behind it. Returns an empty label at the end. The name must have been checked before.
+    /// Returns the next label and advances past it, or returns an empty label at the end. The name must already be validated.
     /// </summary>
     internal static ReadOnlySpan<byte> NextLabel(ReadOnlySpan<byte> message, ref int at)
     {
@@ -181,7 +176,7 @@ public readonly ref struct DnsName
         return default;
     }
 
-    /// <summary>Converts a name to bytes, with a zero at the end.</summary>
+    /// <summary>Encodes a name in wire format, including the terminating zero.</summary>
     internal static byte[] Encode(string text)
     {
         return TryEncode(text)
@@ -191,9 +186,7 @@ public readonly ref struct DnsName
             );
     }
 
-    /// <summary>
-    /// Returns the message that contains the name, and the position of the name. <see cref="DnsWriter"/> copies the name from there.
-    /// </summary>
+    /// <summary>Exposes the containing message and the name's offset so that <see cref="DnsWriter"/> can copy it.</summary>
     internal void Deconstruct(out ReadOnlySpan<byte> message, out int start)
     {
         message = _message;

@@ -4,7 +4,7 @@ using System.Net;
 
 namespace Swarm.Networking.Dns;
 
-// Decides which addresses the names of services and tasks resolve to.
+// Maps service and task names to addresses.
 public sealed partial class DnsNetwork
 {
     private void Add(DnsService service)
@@ -59,8 +59,7 @@ public sealed partial class DnsNetwork
         }
     }
 
-    // The name contains the bytes of an IPv4 address or the hexadecimal digits of an IPv6 address. Their order is reversed (RFC 1035 §3.5,
-    // RFC 3596 §2.5).
+    // Reverse lookup names list the IPv4 octets or IPv6 nibbles in reverse order (RFC 1035 §3.5, RFC 3596 §2.5).
     private static string ReverseName(IPAddress address)
     {
         Span<byte> bytes = stackalloc byte[16];

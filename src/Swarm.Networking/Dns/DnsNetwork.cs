@@ -8,18 +8,18 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Dns;
 
 /// <summary>
-/// The names of all services and tasks in one network. Immutable and thread-safe. Create one instance for each change, and share it between
-/// the zones of all tasks on the machine.
+/// The DNS names of all services and tasks in a network. Immutable and thread-safe. Create a new instance whenever the network changes, and
+/// share it across all task zones on the machine.
 /// </summary>
 public sealed partial class DnsNetwork
 {
     private readonly Dictionary<byte[], DnsAddresses> _names = new(DnsNameComparer.Instance);
     private readonly Dictionary<byte[], DnsAddresses>.AlternateLookup<ReadOnlySpan<byte>> _bySpan;
 
-    /// <summary>Creates the names of all services and tasks in a network, and the reverse lookup of their addresses.</summary>
-    /// <param name="name">The name of the network. A service <c>web</c> can also be found as <c>web.NETWORK</c>.</param>
+    /// <summary>Builds the forward and reverse lookup entries for a network's services and tasks.</summary>
+    /// <param name="name">The network name. A service named <c>web</c> also resolves as <c>web.NETWORK</c>.</param>
     /// <param name="services">The services in this network.</param>
-    /// <param name="tasks">Tasks that clients find by their own names, but not by the name of a service. Default: null, which means none.</param>
+    /// <param name="tasks">Optional tasks that resolve only by task name, not through a service name.</param>
     /// <exception cref="ArgumentException">A name is not a valid DNS name. See <see cref="DnsName.IsValid"/>.</exception>
     public DnsNetwork(string name, IEnumerable<DnsService> services, IEnumerable<DnsTask>? tasks = null)
     {
@@ -39,16 +39,16 @@ public sealed partial class DnsNetwork
         _bySpan = _names.GetAlternateLookup<ReadOnlySpan<byte>>();
     }
 
-    /// <summary>The name of the network.</summary>
+    /// <summary>Gets the network name.</summary>
     public string Name { get; }
 
-    /// <summary>The number of names, including the names for reverse lookup.</summary>
+    /// <summary>Gets the number of names, including reverse lookup names.</summary>
     public int Count => _names.Count;
 
-    /// <summary>The encoded name of the network, without the zero at the end.</summary>
+    /// <summary>The encoded network name, without the terminating zero.</summary>
     internal byte[] Suffix { get; }
 
-    /// <summary>Finds an encoded name. The name must not have a zero at the end.</summary>
+    /// <summary>Looks up an encoded name, which must not include the terminating zero.</summary>
     internal bool TryFind(ReadOnlySpan<byte> name, out DnsAddresses? addresses) => _bySpan.TryGetValue(name, out addresses);
 
     private static byte[] Encode(string name) =>
@@ -57,15 +57,15 @@ public sealed partial class DnsNetwork
             : throw new ArgumentException("The root ('.') cannot be the name of a network, a service or a task.", nameof(name));
 }
 
-/// <summary>The addresses that a name resolves to, in the format of DNS records.</summary>
+/// <summary>The addresses that a name resolves to, in DNS wire format.</summary>
 /// <param name="IPv4">All IPv4 addresses, 4 bytes each.</param>
 /// <param name="IPv6">All IPv6 addresses, 16 bytes each.</param>
-/// <param name="Target">For a reverse lookup, the name of the address. Otherwise empty.</param>
+/// <param name="Target">The PTR target name for a reverse lookup; otherwise, empty.</param>
 internal sealed record DnsAddresses(byte[] IPv4, byte[] IPv6, byte[] Target)
 {
     public static readonly DnsAddresses None = new([], [], []);
 
-    /// <summary>Converts addresses to bytes.</summary>
+    /// <summary>Packs addresses into wire format.</summary>
     public static DnsAddresses Create(IReadOnlyCollection<IPAddress> addresses)
     {
         int ipv6Count = addresses.Count(static a => a.AddressFamily == AddressFamily.InterNetworkV6);
@@ -91,9 +91,7 @@ internal sealed record DnsAddresses(byte[] IPv4, byte[] IPv6, byte[] Target)
     private IEnumerable<IPAddress> All() => IPv4.Chunk(4).Concat(IPv6.Chunk(16)).Select(static b => new IPAddress(b));
 }
 
-/// <summary>
-/// Compares encoded names and ignores the case of letters. The length of a label is at most 63, so its byte is never mistaken for a letter.
-/// </summary>
+/// <summary>Compares encoded names case-insensitively. Label length bytes never exceed 63, so they can't be mistaken for letters.</summary>
 internal sealed class DnsNameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     public static readonly DnsNameComparer Instance = new();

@@ -6,7 +6,7 @@ using System.Net;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>One record of a DNS message. Reading it does not copy the message.</summary>
+/// <summary>A zero-copy view of a resource record in a DNS message.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly ref struct DnsRecord
 {
@@ -23,31 +23,28 @@ public readonly ref struct DnsRecord
         _length = length;
     }
 
-    /// <summary>The name that the record belongs to.</summary>
+    /// <summary>The record's owner name.</summary>
     internal DnsName Name { get; }
 
     internal DnsRecordType Type => (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(Fixed);
 
-    /// <summary>
-    /// The class of the record. 1 is the internet. For <see cref="DnsRecordType.Opt"/>, this is the UDP size in bytes that the sender
-    /// accepts.
-    /// </summary>
+    /// <summary>The record class (1 for IN). For <see cref="DnsRecordType.Opt"/>, the sender's maximum UDP payload size in bytes.</summary>
     internal ushort Class => BinaryPrimitives.ReadUInt16BigEndian(Fixed[2..]);
 
-    /// <summary>The time in seconds that the record can be cached.</summary>
+    /// <summary>How long the record may be cached, in seconds.</summary>
     internal uint TimeToLive => BinaryPrimitives.ReadUInt32BigEndian(Fixed[4..]);
 
-    /// <summary>The data of the record. Names in the data can contain pointers to other parts of the message.</summary>
+    /// <summary>The record data (RDATA). Names in it may contain compression pointers into the rest of the message.</summary>
     internal ReadOnlySpan<byte> Data => _message.Slice(_data, _length);
 
-    /// <summary>The position of the type field in the message. Class, time to live, length and data follow.</summary>
+    /// <summary>The offset of the type field in the message. The class, TTL, length and data follow it.</summary>
     internal int Start => _data - FixedBytes;
 
     private ReadOnlySpan<byte> Fixed => _message.Slice(Start, FixedBytes);
 
     /// <summary>Gets the address of an A or AAAA record.</summary>
-    /// <param name="address">The address. Null if the result is false.</param>
-    /// <returns>False if the record has another type or an invalid length.</returns>
+    /// <param name="address">The address, or null if the method returns false.</param>
+    /// <returns>True if this is an A or AAAA record with a valid length; otherwise, false.</returns>
     public bool TryGetAddress([NotNullWhen(true)] out IPAddress? address)
     {
         address = (Type, _length) is (DnsRecordType.A, 4) or (DnsRecordType.Aaaa, 16) ? new IPAddress(Data) : null;
@@ -55,8 +52,8 @@ public readonly ref struct DnsRecord
     }
 
     /// <summary>Gets the target name of a PTR, CNAME or NS record.</summary>
-    /// <param name="name">The name. The root if the result is false.</param>
-    /// <returns>False if the record has another type or contains no valid name.</returns>
+    /// <param name="name">The target name, if the method returns true.</param>
+    /// <returns>False if the record is of a different type or its name is malformed.</returns>
     internal bool TryGetName(out DnsName name)
     {
         name = default;

@@ -6,7 +6,7 @@ using System.Net;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>The type of a DNS record. Other numbers of the IANA registry "DNS parameters" are also allowed.</summary>
+/// <summary>A DNS record type. Any other value from the IANA "DNS parameters" registry is also valid.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum DnsRecordType : ushort
 {
@@ -22,16 +22,16 @@ public enum DnsRecordType : ushort
     /// <summary>An alias for another name (CNAME).</summary>
     Cname = 5,
 
-    /// <summary>The name of an address, for reverse lookup (PTR).</summary>
+    /// <summary>The domain name returned by a reverse lookup (PTR).</summary>
     DomainPointer = 12,
 
-    /// <summary>Text.</summary>
+    /// <summary>Arbitrary text (TXT).</summary>
     Txt = 16,
 
     /// <summary>An IPv6 address.</summary>
     Aaaa = 28,
 
-    /// <summary>Properties of the sender, such as its maximum UDP size (EDNS, RFC 6891).</summary>
+    /// <summary>The EDNS pseudo-record, which advertises sender capabilities such as the maximum UDP size (RFC 6891).</summary>
     Opt = 41,
 
     /// <summary>Requests records of all types.</summary>

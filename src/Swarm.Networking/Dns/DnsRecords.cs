@@ -6,7 +6,7 @@ using System.Net;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>The records of one section of a message, for <c>foreach</c>.</summary>
+/// <summary>Enumerates the records in one section of a DNS message.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct DnsRecords
 {
@@ -15,7 +15,7 @@ public ref struct DnsRecords
     private int _remaining;
     private DnsRecord _current;
 
-    /// <summary>Creates a reader for the records that begin at an offset of a message.</summary>
+    /// <summary>Creates an enumerator over the records starting at the given message offset.</summary>
     public DnsRecords(ReadOnlySpan<byte> message, int start, int count)
     {
         _message = message;
@@ -42,6 +42,6 @@ public ref struct DnsRecords
         return true;
     }
 
-    /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
+    /// <summary>Returns this instance to support <c>foreach</c>.</summary>
     public readonly DnsRecords GetEnumerator() => this;
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Dns;
 
-/// <summary>The result of a query (RCODE of RFC 1035 §4.1.1, with the upper bits of RFC 6891 §6.1.3).</summary>
+/// <summary>A DNS response code (RCODE in RFC 1035 §4.1.1, extended by RFC 6891 §6.1.3).</summary>
 public enum DnsResponseCode : ushort
 {
-    /// <summary>No error. If the response has no records, the name exists, but has no records of the requested type.</summary>
+    /// <summary>No error. An empty response means that the name exists but has no records of the requested type.</summary>
     None = 0,
 
     /// <summary>The query is malformed (FORMERR).</summary>
@@ -19,7 +19,7 @@ public enum DnsResponseCode : ushort
     /// <summary>The server does not support this type of query (NOTIMP).</summary>
     NotImplemented = 4,
 
-    /// <summary>The server rejects the query (REFUSED).</summary>
+    /// <summary>The server refused the query (REFUSED).</summary>
     Refused = 5,
 
     /// <summary>The server does not support this version of EDNS (BADVERS).</summary>

@@ -4,12 +4,10 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 
-/// <summary>Writes the response to one query. First checks everything that does not depend on the requested name.</summary>
+/// <summary>Validates a query's format and writes its response. Name lookup is left to the caller.</summary>
 internal readonly ref struct DnsResponseWriter
 {
-    /// <summary>
-    /// The largest query in bytes that the server accepts. The server reports this size with EDNS. Real queries have less than 300 bytes.
-    /// </summary>
+    /// <summary>The maximum query size in bytes, advertised through EDNS. In practice, queries are under 300 bytes.</summary>
     public const int MaxQueryBytes = 4096;
 
     private const int OpCodes = 0x7800;
@@ -25,7 +23,7 @@ internal readonly ref struct DnsResponseWriter
         _flags = DnsFlags.Response | DnsFlags.RecursionAvailable | (DnsFlags)(flags & (OpCodes | (int)DnsFlags.RecursionDesired));
         _isStream = isStream;
 
-        // Other types of queries can have another format, so they are not parsed.
+        // Other opcodes may use a different message format, so don't try to parse them.
         if ((flags & OpCodes) != 0)
         {
             ErrorCode = DnsResponseCode.NotImplemented;
@@ -43,16 +41,16 @@ internal readonly ref struct DnsResponseWriter
         _response = isStream ? response : response[..Math.Min(response.Length, Query.UdpBytes)];
     }
 
-    /// <summary>The query. Empty if it is malformed.</summary>
+    /// <summary>The parsed query, or an empty message if it could not be parsed.</summary>
     public DnsMessage Query { get; }
 
-    /// <summary>The error in the query, or <see cref="DnsResponseCode.None"/>. Does not depend on the requested name.</summary>
+    /// <summary>The validation error, or <see cref="DnsResponseCode.None"/>. Does not reflect whether the name exists.</summary>
     public DnsResponseCode ErrorCode { get; }
 
     /// <summary>The maximum length of the response in bytes.</summary>
     public int MaxLength => _response.Length;
 
-    /// <summary>Starts the response to a message. Returns false if the message is not a query.</summary>
+    /// <summary>Creates a writer for responding to a message. Returns false if the message is not a query.</summary>
     public static bool TryCreate(ReadOnlySpan<byte> query, Span<byte> response, bool isStream, out DnsResponseWriter responseWriter)
     {
         bool isQuestion = query.Length >= DnsMessage.HeaderBytes && (query[2] & 0x80) == 0;
@@ -61,8 +59,8 @@ internal readonly ref struct DnsResponseWriter
     }
 
     /// <summary>
-    /// Writes a response without records. The response contains no SOA record, so clients do not cache it (RFC 2308 §5). This matters
-    /// because a missing name can exist a moment later.
+    /// Writes an empty response. The SOA record is omitted to prevent negative caching (RFC 2308 §5), since a missing name may appear a
+    /// moment later.
     /// </summary>
     public int Write(DnsResponseCode code, DnsFlags flags = DnsFlags.None)
     {
@@ -70,9 +68,7 @@ internal readonly ref struct DnsResponseWriter
         return End(ref writer, !Query.HasQuestion || writer.TryAddQuestion(Query.Question), code);
     }
 
-    /// <summary>
-    /// Writes a response with the addresses of a name. If the name has no address of the requested type, the response has no records.
-    /// </summary>
+    /// <summary>Writes a response listing a name's addresses. The response is empty if none match the requested type.</summary>
     public int Write(DnsAddresses addresses, uint timeToLive, ulong rotation)
     {
         DnsRecordType type = Query.Question.Type;
@@ -132,8 +128,7 @@ internal readonly ref struct DnsResponseWriter
 
     private int End(ref DnsWriter writer, bool isComplete, DnsResponseCode code)
     {
-        // A truncated response makes the client repeat the query over TCP. A response over TCP cannot be longer, so it contains as many
-        // addresses as fit.
+        // The truncation flag tells the client to retry over TCP. TCP has no such fallback, so there we return as many addresses as fit.
         if (!isComplete && !_isStream)
         {
             writer.AddFlags(DnsFlags.Truncated);
@@ -151,7 +146,7 @@ internal readonly ref struct DnsResponseWriter
 /// <summary>The result of <see cref="DnsZone.WriteResponse"/>.</summary>
 internal enum DnsResult
 {
-    /// <summary>The message is not a query and gets no response. Otherwise two servers could respond to each other without end.</summary>
+    /// <summary>The message is not a query and was dropped. Replying could trap two servers in an endless loop.</summary>
     Ignored = 0,
 
     /// <summary>The response was written.</summary>

@@ -6,8 +6,8 @@ using System.Net.Sockets;
 namespace Swarm.Networking.Dns;
 
 /// <summary>
-/// A small DNS server for tasks. It responds to queries for names in its <see cref="Zone"/> without allocating memory, and forwards all
-/// other queries to upstream servers. It listens on UDP and TCP from its creation until it is disposed. Thread-safe.
+/// A lightweight DNS server for tasks. It answers queries for its <see cref="Zone"/> without allocating and forwards the rest upstream. It
+/// listens on UDP and TCP from construction until disposal. This type is thread-safe.
 /// </summary>
 public sealed class DnsServer : IAsyncDisposable
 {
@@ -20,12 +20,12 @@ public sealed class DnsServer : IAsyncDisposable
     private readonly DnsTcpServer _tcpServer;
     private int _isDisposed;
 
-    /// <summary>Creates a server that uses two bound sockets. See <see cref="Listen"/>.</summary>
-    /// <param name="udp">A UDP socket, bound to one address. A response must come from the address that received the query.</param>
-    /// <param name="tcp">A listening TCP socket. The server disposes both sockets.</param>
-    /// <param name="zone">The names that the server knows itself.</param>
-    /// <param name="options">The options. Do not change them afterwards.</param>
-    /// <exception cref="ArgumentException">An option is out of its range, or a socket is not bound.</exception>
+    /// <summary>Starts a server on a pair of bound sockets. See <see cref="Listen"/>.</summary>
+    /// <param name="udp">A UDP socket bound to a specific address, so that responses come from the address that was queried.</param>
+    /// <param name="tcp">A listening TCP socket. The server takes ownership of both sockets.</param>
+    /// <param name="zone">The names that the server resolves locally.</param>
+    /// <param name="options">The server options, which must not be modified afterward.</param>
+    /// <exception cref="ArgumentException">An option is out of range, or a socket is not bound.</exception>
     public DnsServer(Socket udp, Socket tcp, DnsZone zone, DnsServerOptions options)
     {
         ArgumentNullException.ThrowIfNull(udp);
@@ -40,7 +40,7 @@ public sealed class DnsServer : IAsyncDisposable
         _responder = new DnsServerState(zone, options);
         _tcpServer = new DnsTcpServer(tcp, _responder);
 
-        // If the caller runs in a mailbox, the tasks of the server must not run there. So the synchronization context is removed.
+        // Clear the synchronization context so that the server loops don't run on the caller's mailbox.
         SynchronizationContext? callerContext = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(null);
         try
@@ -56,9 +56,7 @@ public sealed class DnsServer : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// The names that the server knows itself. Can be replaced at any time. Each query sees either the old or the new zone.
-    /// </summary>
+    /// <summary>Gets or sets the names that the server resolves locally. The zone can be replaced atomically at any time.</summary>
     public DnsZone Zone
     {
         get => _responder.Zone;
@@ -70,7 +68,8 @@ public sealed class DnsServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// The names for clients with these addresses. All other clients get <see cref="Zone"/>. Can be replaced at any time. Default: empty.
+    /// Gets or sets per-client zones, keyed by client address. Unlisted clients use <see cref="Zone"/>. The map is empty by default and can
+    /// be replaced at any time.
     /// </summary>
     public IReadOnlyDictionary<IPAddress, DnsZone> ClientZones
     {
@@ -83,8 +82,8 @@ public sealed class DnsServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// The servers for names that are not in the zone. Can be replaced at any time. The initial value is
-    /// <see cref="DnsServerOptions.Upstreams"/>.
+    /// Gets or sets the servers that resolve names outside the zone. The list defaults to <see cref="DnsServerOptions.Upstreams"/> and can
+    /// be replaced at any time.
     /// </summary>
     public IReadOnlyList<IPEndPoint> Upstreams
     {
@@ -96,26 +95,27 @@ public sealed class DnsServer : IAsyncDisposable
         }
     }
 
-    /// <summary>The address and port for UDP.</summary>
+    /// <summary>Gets the local UDP endpoint.</summary>
     public IPEndPoint UdpEndPoint { get; }
 
-    /// <summary>The address and port for TCP.</summary>
+    /// <summary>Gets the local TCP endpoint.</summary>
     public IPEndPoint TcpEndPoint { get; }
 
     /// <summary>The number of queries and errors since the server was created.</summary>
     internal DnsStatistics Statistics => _responder.Counters.Read();
 
     /// <summary>
-    /// The last error of a socket, including connections to upstream servers. Null if there was no error. The server continues after
-    /// errors.
+    /// Gets the most recent socket error, including upstream failures, or null if there has been none. Errors do not stop the server.
     /// </summary>
     public Exception? LastError => _responder.Counters.LastError;
 
     /// <summary>
-    /// Creates the two sockets of a server. For another network namespace, call only this method inside
-    /// <see cref="NetworkNamespace.Run{T}"/>. Create the server outside. Otherwise threads of the thread pool could stay in that namespace.
+    /// Creates a server's UDP and TCP sockets. To listen in another network namespace, call this method inside
+    /// <see cref="NetworkNamespace.Run{T}"/> but construct the server outside it, or thread pool threads may be left in that namespace.
     /// </summary>
-    /// <param name="endPoint">One address and the port. If the port is 0, each socket gets its own free port.</param>
+    /// <param name="endPoint">
+    /// The specific address and port to bind to. With port 0, each socket is assigned a free port independently.
+    /// </param>
     /// <returns>The sockets.</returns>
     /// <exception cref="SocketException">The address does not exist on this machine, or the port is in use.</exception>
     public static (Socket Udp, Socket Tcp) Listen(IPEndPoint endPoint)
@@ -138,7 +138,7 @@ public sealed class DnsServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops the server: closes the sockets and waits for all queries in progress.</summary>
+    /// <summary>Closes the sockets and waits for in-flight queries to finish.</summary>
     /// <returns>A task that completes when the server has stopped.</returns>
     public async ValueTask DisposeAsync()
     {
@@ -157,8 +157,8 @@ public sealed class DnsServer : IAsyncDisposable
     {
         await Task.Yield();
 
-        // The kernel can write into these arrays at any time while the loop waits, so they are pinned almost always. On the pinned heap,
-        // they do not hinder the garbage collector.
+        // Socket I/O keeps these buffers pinned almost constantly, so allocate them on the pinned object heap, where they don't get in the
+        // GC's way.
         byte[] query = GC.AllocateUninitializedArray<byte>(DnsResponseWriter.MaxQueryBytes, pinned: true);
         byte[] response = GC.AllocateUninitializedArray<byte>(_responder.Options.MaxUdpBytes, pinned: true);
         var client = new SocketAddress(_udp.AddressFamily);
@@ -168,7 +168,7 @@ public sealed class DnsServer : IAsyncDisposable
             {
                 if (hasFailed)
                 {
-                    // An immediate retry would probably fail again and use much CPU.
+                    // Back off to avoid spinning on a persistent error.
                     await Task.Delay(Pause, _responder.Options.Time, _responder.Stop);
                 }
 
@@ -213,13 +213,13 @@ public sealed class DnsServer : IAsyncDisposable
     {
         try
         {
-            // The port follows the address family, in network byte order. This is the same for IPv4 and IPv6.
+            // For both IPv4 and IPv6, the port follows the address family, in network byte order.
             await _responder.ForwardAsync(exchange, BinaryPrimitives.ReadUInt16BigEndian(client.Buffer.Span[2..]));
             Send(exchange.Response.Span, client);
         }
         catch (Exception) when (_responder.Stop.IsCancellationRequested)
         {
-            // The server stops, so the client gets no response.
+            // The server is shutting down, so drop the query.
         }
         catch (Exception e)
         {
@@ -232,7 +232,7 @@ public sealed class DnsServer : IAsyncDisposable
         }
     }
 
-    // If one client cannot be reached, the server must still respond to the others. So errors are only counted.
+    // Record errors without throwing, so that one unreachable client doesn't affect the others.
     private void Send(ReadOnlySpan<byte> response, SocketAddress client)
     {
         try

@@ -9,66 +9,68 @@ namespace Swarm.Networking.Dns;
 public sealed class DnsServerOptions
 {
     /// <summary>
-    /// Fills memory with random bytes. Is called from any thread. Use <c>RandomNumberGenerator.Fill</c>, or a seeded generator in tests.
-    /// The server uses the bytes for the ids of forwarded queries, which nobody must be able to guess (RFC 5452 §9.2). They also select
-    /// which address of a service comes first.
+    /// Gets or sets a thread-safe callback that fills a buffer with random bytes. Use <c>RandomNumberGenerator.Fill</c>, or a seeded
+    /// generator in tests. The bytes are used for forwarded query IDs, which must be unpredictable (RFC 5452 §9.2), and to rotate a
+    /// service's addresses.
     /// </summary>
     public required Action<Span<byte>> Random { get; set; }
 
     /// <summary>
-    /// The servers for names that are not in the zone, in the order in which they are tried. Default: none. They are contacted from the
-    /// network namespace of this process.
+    /// Gets or sets the servers to try, in order, for names outside the zone. They are contacted from this process's network namespace. The
+    /// default is empty.
     /// </summary>
     public IReadOnlyList<IPEndPoint> Upstreams { get; set; } = [];
 
     /// <summary>
-    /// How long one upstream server can take: 10 ms to 60 s. Default: 2 s. Most programs wait 5 s for a response, so there is time for a
-    /// second server. A server that failed is tried last for the next 30 s.
+    /// Gets or sets the timeout for each upstream server, from 10 ms to 60 s. The default is 2 s, which leaves time to try a second server
+    /// within the 5 s most clients wait. A failed server is tried last for the next 30 s.
     /// </summary>
     public TimeSpan UpstreamTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How often all upstream servers are tried if none of them responds: 1 to 10. Default: 2.</summary>
+    /// <summary>
+    /// Gets or sets how many passes to make over the upstream servers when none responds, from 1 to 10. The default is 2.
+    /// </summary>
     public int UpstreamAttempts { get; set; } = 2;
 
     /// <summary>
-    /// The maximum number of forwarded queries at the same time: 1 to 10,000. Default: 256. Each of them uses up to 72 KiB. Further queries
-    /// get the response REFUSED.
+    /// Gets or sets the maximum number of concurrent forwarded queries, from 1 to 10,000. The default is 256. Each uses up to 72 KiB.
+    /// Excess queries are answered with REFUSED.
     /// </summary>
     public int MaxForwardedQueries { get; set; } = 256;
 
     /// <summary>
-    /// The response to queries for names that are not in the zone if there are no <see cref="Upstreams"/>. Default: SERVFAIL. With this
-    /// default, some programs repeat the query for several seconds, for example programs that use musl. To prevent this, use
-    /// <see cref="DnsResponseCode.NameError"/>.
+    /// Gets or sets the response code for names outside the zone when there are no <see cref="Upstreams"/>. The default is SERVFAIL, which
+    /// some resolvers, such as musl's, retry for several seconds. Use <see cref="DnsResponseCode.NameError"/> to avoid that delay.
     /// </summary>
     public DnsResponseCode ResponseWithoutUpstreams { get; set; } = DnsResponseCode.ServerFailure;
 
     /// <summary>
-    /// The maximum size of a UDP response in bytes: 512 to 16,384. Default: 4,096. A response is never larger than the client accepts. The
-    /// default is for clients in the same network namespace, where packets are not split into fragments. For other clients, set 1,232. This
-    /// size fits into every IPv6 packet, so no fragment can get lost.
+    /// Gets or sets the maximum UDP response size, from 512 to 16,384 bytes. The client's limit also applies. The default of 4,096 suits
+    /// clients in the same network namespace, where packets are not fragmented. For other clients, use 1,232, which avoids fragmentation on
+    /// any IPv6 link.
     /// </summary>
     public int MaxUdpBytes { get; set; } = 4096;
 
     /// <summary>
-    /// The maximum number of TCP connections: 1 to 10,000. Default: 32. Each of them uses up to 72 KiB. Further connections wait.
+    /// Gets or sets the maximum number of TCP connections, from 1 to 10,000. The default is 32. Each uses up to 72 KiB. Excess connections
+    /// are queued.
     /// </summary>
     public int MaxConnections { get; set; } = 32;
 
     /// <summary>
-    /// How long a TCP connection can take to send a complete query or to receive the response: 10 ms to 10 min. Default: 10 s (RFC 7766
-    /// §6.2.3).
+    /// Gets or sets how long a TCP client has to send a complete query or read the response, from 10 ms to 10 min. The default is 10 s (RFC
+    /// 7766 §6.2.3).
     /// </summary>
     public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The clock. Default: the system clock.</summary>
+    /// <summary>Gets or sets the time provider. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
-    /// <summary>Creates the sockets for queries to <see cref="Upstreams"/>. Null for sockets of this process.</summary>
+    /// <summary>The socket factory for queries to <see cref="Upstreams"/>, or null to create ordinary sockets.</summary>
     internal Func<SocketType, ProtocolType, Socket>? CreateSocket { get; set; }
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">An option is missing or out of its range. The message contains its name.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     internal void Validate()
     {
         Check(Random is not null, nameof(Random), "must be given");
@@ -87,7 +89,7 @@ public sealed class DnsServerOptions
         Check(IdleTimeout.TotalMilliseconds is >= 10 and <= 600_000, nameof(IdleTimeout), "must be from 10 ms to 10 min");
     }
 
-    /// <summary>Copies the options, to change them for one server.</summary>
+    /// <summary>Creates a copy that can be customized for a single server.</summary>
     internal DnsServerOptions Copy() => (DnsServerOptions)MemberwiseClone();
 
     private static void Check(bool isFine, string name, string rule)

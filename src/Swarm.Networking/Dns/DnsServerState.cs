@@ -4,9 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Networking.Dns;
 
-/// <summary>
-/// The parts that the UDP and the TCP server share: the zone, the forwarder, the counters, and the number of operations in progress.
-/// </summary>
+/// <summary>State shared by the UDP and TCP servers: the zone, forwarder, counters and in-flight operation count.</summary>
 internal sealed class DnsServerState : IDisposable
 {
     private const ulong Odd = 0x9E3779B97F4A7C15;
@@ -31,7 +29,7 @@ internal sealed class DnsServerState : IDisposable
 
     public DnsCounters Counters { get; } = new();
 
-    /// <summary>Is cancelled when the server stops.</summary>
+    /// <summary>A token that is canceled when the server stops.</summary>
     public CancellationToken Stop { get; }
 
     public DnsZone Zone
@@ -52,7 +50,7 @@ internal sealed class DnsServerState : IDisposable
         set => _forwarder.Upstreams = value;
     }
 
-    /// <summary>Writes a response from a zone, and counts it.</summary>
+    /// <summary>Answers a query from the given zone and updates the counters.</summary>
     public DnsResult WriteResponse(DnsZone zone, ReadOnlySpan<byte> query, Span<byte> response, bool isStream, out int length)
     {
         DnsResult result = zone.WriteResponse(query, response, isStream, NextRotation(), out length);
@@ -71,10 +69,10 @@ internal sealed class DnsServerState : IDisposable
     /// <summary>Forwards a query to the upstream servers.</summary>
     public ValueTask ForwardAsync(DnsExchange exchange, int port) => _forwarder.ForwardAsync(exchange, port);
 
-    /// <summary>Registers the start of an operation. The server waits for the end of all operations when it stops.</summary>
+    /// <summary>Registers an operation that shutdown must wait for.</summary>
     public void BeginOperation() => Interlocked.Increment(ref _running);
 
-    /// <summary>Registers the end of an operation.</summary>
+    /// <summary>Marks an operation as complete.</summary>
     public void EndOperation()
     {
         if (Interlocked.Decrement(ref _running) == 0)
@@ -86,7 +84,7 @@ internal sealed class DnsServerState : IDisposable
     /// <summary>Cancels all operations.</summary>
     public void Cancel() => _stop.Cancel();
 
-    /// <summary>Waits until all operations have ended.</summary>
+    /// <summary>Waits for all operations to complete.</summary>
     public Task WaitAsync()
     {
         EndOperation();
@@ -95,8 +93,8 @@ internal sealed class DnsServerState : IDisposable
 
     public void Dispose() => _stop.Dispose();
 
-    // Returns pseudo-random numbers (SplitMix64 by S. Vigna). A simple counter would not spread the load: programs request IPv4 and IPv6
-    // addresses alternately, so with two addresses, each type would always start with the same address.
+    // SplitMix64 (S. Vigna). A plain counter would not spread the load: clients alternate between A and AAAA queries, so with two addresses
+    // each query type would always get the same one first.
     private ulong NextRotation()
     {
         ulong rotation = Interlocked.Add(ref _rotation, Odd);

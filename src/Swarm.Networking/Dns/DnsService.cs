@@ -5,20 +5,19 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Dns;
 
 /// <summary>
-/// A service in one network. <c>NAME</c> resolves to its virtual addresses. Without virtual addresses, it resolves to the addresses of all
-/// tasks. <c>tasks.NAME</c> always resolves to the addresses of all tasks. A service with virtual addresses but without tasks is just a
-/// name for these addresses.
+/// A service on a network. <c>NAME</c> resolves to its virtual IPs, or to its task addresses if it has none. <c>tasks.NAME</c> always
+/// resolves to the task addresses. A service with no tasks is simply a name for its virtual IPs.
 /// </summary>
 /// <param name="Name">The name. See <see cref="DnsName.Create"/> for valid names.</param>
-/// <param name="Tasks">The tasks that clients can find. Include only tasks that run and will not stop soon.</param>
+/// <param name="Tasks">The tasks to advertise. Include only running tasks that are not about to stop.</param>
 public sealed record DnsService(string Name, IReadOnlyList<DnsTask> Tasks)
 {
-    /// <summary>IPv4 and IPv6 addresses that balance connections over the tasks. Default: none.</summary>
+    /// <summary>Gets the virtual IPv4 and IPv6 addresses that load-balance connections across the tasks. The default is empty.</summary>
     public IReadOnlyList<IPAddress> VirtualAddresses { get; init; } = [];
 
     /// <summary>
-    /// Additional names of the service, which also work after <c>tasks.</c>. Default: none. If several services have the same alias, it
-    /// resolves to all of them.
+    /// Gets the service's aliases, which also accept the <c>tasks.</c> prefix. An alias shared by several services resolves to all of them.
+    /// The default is empty.
     /// </summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 }

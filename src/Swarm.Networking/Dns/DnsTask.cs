@@ -4,11 +4,11 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 
-/// <summary>A task, container or process with its own name.</summary>
+/// <summary>A task, container or process that can be resolved by name.</summary>
 /// <param name="Name">The name. See <see cref="DnsName.Create"/> for valid names.</param>
-/// <param name="Addresses">The IPv4 and IPv6 addresses in the network.</param>
+/// <param name="Addresses">The task's IPv4 and IPv6 addresses on the network.</param>
 public sealed record DnsTask(string Name, IReadOnlyList<IPAddress> Addresses)
 {
-    /// <summary>Additional names of the task. Default: none.</summary>
+    /// <summary>Gets the task's aliases. The default is empty.</summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 }

@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Swarm.Networking.Dns;
 
-/// <summary>The TCP part of a DNS server (RFC 7766). A connection can send any number of queries. The server responds in order.</summary>
+/// <summary>Serves DNS over TCP (RFC 7766). A connection can carry any number of queries, which are answered in order.</summary>
 internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
@@ -42,7 +42,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
             }
             catch (Exception e) when (!responder.Stop.IsCancellationRequested)
             {
-                // An example is "too many open files". An immediate retry would fail again and use much CPU.
+                // Back off to avoid spinning on a persistent error such as "too many open files".
                 responder.Counters.Error(e);
                 await Task.Delay(Pause, responder.Options.Time, responder.Stop);
             }
@@ -70,7 +70,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
         }
         catch (OperationCanceledException)
         {
-            // The connection was idle for too long, or the server stops.
+            // The idle timeout expired, or the server is shutting down.
         }
         catch (SocketException)
         {
@@ -94,7 +94,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
         exchange.ResponseLength = length;
         if (result == DnsResult.NotInZone)
         {
-            // The connection is not idle while the server waits for an upstream server.
+            // Time spent waiting for an upstream server doesn't count as idle.
             idle.CancelAfter(Timeout.InfiniteTimeSpan);
             await responder.ForwardAsync(exchange, client?.Port ?? 0);
         }

@@ -7,8 +7,7 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Dns;
 
 /// <summary>
-/// An upstream server. Each query uses its own socket and therefore its own port. An attacker who wants to forge a response must guess this
-/// port.
+/// An upstream DNS server. Each query uses a new socket, so an attacker has to guess the source port to spoof a response.
 /// </summary>
 internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
 {
@@ -16,19 +15,19 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
     private long _failed;
     private volatile bool _hasFailed;
 
-    /// <summary>The address of the server.</summary>
+    /// <summary>The server's address and port.</summary>
     public IPEndPoint EndPoint => endPoint;
 
     /// <summary>Whether this server failed in the last 30 s.</summary>
     public bool HasFailedRecently => _hasFailed && options.Time.GetElapsedTime(Volatile.Read(ref _failed)) < FailurePeriod;
 
     /// <summary>
-    /// Sends a query over UDP, and again over TCP if necessary. Returns false if the server did not respond in time or is not reachable.
+    /// Sends a query over UDP, falling back to TCP if necessary. Returns false if the server times out or is unreachable.
     /// </summary>
     /// <param name="exchange">Contains the query and receives the response.</param>
-    /// <param name="retryTruncated">Whether to repeat the query over TCP if the response is truncated.</param>
-    /// <param name="pending">Contains the query while it is in progress.</param>
-    /// <param name="counters">Receives errors.</param>
+    /// <param name="retryTruncated">Whether to retry over TCP if the response is truncated.</param>
+    /// <param name="pending">Tracks the query while it is in flight.</param>
+    /// <param name="counters">The counters in which to record errors.</param>
     /// <param name="stop">Cancels the query.</param>
     public async ValueTask<bool> TryQueryAsync(
         DnsExchange exchange,
@@ -65,8 +64,8 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
     }
 
     /// <summary>
-    /// Checks whether a message is the response to a query: it must have the same id and the same question (RFC 5452 §9.1). Servers that
-    /// could not read the query can omit the question.
+    /// Checks that a response matches the query's ID and question (RFC 5452 §9.1). A server that could not parse the query may omit the
+    /// question.
     /// </summary>
     internal static bool IsResponse(ReadOnlySpan<byte> query, ReadOnlySpan<byte> response)
     {
@@ -96,7 +95,7 @@ internal sealed class DnsUpstream(IPEndPoint endPoint, DnsServerOptions options)
     {
         using Socket socket = CreateSocket(SocketType.Dgram, ProtocolType.Udp);
 
-        // A connected socket receives messages only from this server. It also fails immediately if nothing listens on the port.
+        // Connecting filters out datagrams from other senders, and makes the query fail fast if nothing is listening on the port.
         await socket.ConnectAsync(endPoint, end);
         options.Random(exchange.Query.Span[..2]);
         int port = ((IPEndPoint)socket.LocalEndPoint!).Port;

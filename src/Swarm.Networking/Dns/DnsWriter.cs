@@ -7,8 +7,8 @@ using Swarm.Networking.Dns;
 namespace Swarm.Networking.Internal;
 
 /// <summary>
-/// Writes a DNS message into a buffer without allocating memory: first the question, then the answers, then EDNS. If a name was written
-/// before, a pointer replaces it (RFC 1035 §4.1.4). If something does not fit into the buffer, the method writes nothing and returns false.
+/// Writes a DNS message to a buffer without allocating. Add the question first, then the answers, then the EDNS record. Repeated names are
+/// compressed (RFC 1035 §4.1.4). When an item does not fit, the message is left unchanged and the method returns false.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct DnsWriter
@@ -16,7 +16,7 @@ public ref struct DnsWriter
     /// <summary>The length in bytes of the record that <see cref="TryAddEdns"/> writes.</summary>
     internal const int EdnsBytes = 11;
 
-    // The highest position that a pointer can refer to. A pointer has 14 bits.
+    // The largest offset that fits in a 14-bit compression pointer.
     private const int MaxPointerTarget = 0x3FFF;
     private const int FixedBytes = 10;
     private readonly Span<byte> _message;
@@ -26,8 +26,8 @@ public ref struct DnsWriter
 
     /// <summary>Creates a writer and writes the message header.</summary>
     /// <param name="message">The buffer, at least 12 bytes. At most 65,535 bytes are used.</param>
-    /// <param name="id">The id. A response must have the same id as its query.</param>
-    /// <param name="code">The result of the query. For values above 15, also call <see cref="TryAddEdns"/>.</param>
+    /// <param name="id">The message ID. A response must echo the query's ID.</param>
+    /// <param name="code">The response code. For values above 15, also call <see cref="TryAddEdns"/>.</param>
     /// <exception cref="ArgumentException">The buffer is too small for the header.</exception>
     public DnsWriter(Span<byte> message, ushort id, DnsFlags flags, DnsResponseCode code = DnsResponseCode.None)
     {
@@ -44,10 +44,10 @@ public ref struct DnsWriter
         BinaryPrimitives.WriteUInt16BigEndian(_message[2..], (ushort)((int)flags | ((int)code & 0xF)));
     }
 
-    /// <summary>The length of the message so far, in bytes.</summary>
+    /// <summary>Gets the number of bytes written so far.</summary>
     public int Length { get; private set; }
 
-    /// <summary>Reserves space for <see cref="TryAddEdns"/>. The answers cannot use this space.</summary>
+    /// <summary>Reserves space for <see cref="TryAddEdns"/> so that answers cannot use it up.</summary>
     internal void ReserveEdns() => _end = Math.Max(Length, _message.Length - EdnsBytes);
 
     /// <summary>Adds flags to the message header.</summary>
@@ -74,10 +74,8 @@ public ref struct DnsWriter
         return true;
     }
 
-    /// <summary>
-    /// Copies the question of a query unchanged. Some clients check that the response uses the same upper and lower case letters.
-    /// </summary>
-    /// <param name="question">The question of another message.</param>
+    /// <summary>Copies a query's question verbatim, because some clients verify that the response preserves its casing.</summary>
+    /// <param name="question">The question to copy.</param>
     /// <returns>False if the question does not fit.</returns>
     /// <exception cref="InvalidOperationException">The message is not empty.</exception>
     /// <exception cref="ArgumentException">The question is empty.</exception>
@@ -101,10 +99,10 @@ public ref struct DnsWriter
     }
 
     /// <summary>Adds an answer.</summary>
-    /// <param name="owner">The name that the record belongs to.</param>
-    /// <param name="type">The type of the record.</param>
-    /// <param name="timeToLive">The time in seconds that the record can be cached.</param>
-    /// <param name="data">The data of the record. It is copied unchanged.</param>
+    /// <param name="owner">The record's owner name.</param>
+    /// <param name="type">The record type.</param>
+    /// <param name="timeToLive">How long the record may be cached, in seconds.</param>
+    /// <param name="data">The record data, which is copied verbatim.</param>
     /// <returns>False if the answer does not fit.</returns>
     internal bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, ReadOnlySpan<byte> data)
     {
@@ -119,11 +117,11 @@ public ref struct DnsWriter
         return true;
     }
 
-    /// <summary>Adds an answer that contains a name: a PTR, CNAME or NS record.</summary>
-    /// <param name="owner">The name that the record belongs to.</param>
-    /// <param name="type">The type of the record.</param>
-    /// <param name="timeToLive">The time in seconds that the record can be cached.</param>
-    /// <param name="target">The name that the record contains.</param>
+    /// <summary>Adds an answer whose data is a name (PTR, CNAME or NS).</summary>
+    /// <param name="owner">The record's owner name.</param>
+    /// <param name="type">The record type.</param>
+    /// <param name="timeToLive">How long the record may be cached, in seconds.</param>
+    /// <param name="target">The name that the record points to.</param>
     /// <returns>False if the answer does not fit.</returns>
     internal bool TryAddAnswer(DnsName owner, DnsRecordType type, uint timeToLive, DnsName target)
     {
@@ -144,7 +142,7 @@ public ref struct DnsWriter
         return true;
     }
 
-    /// <summary>Adds an answer for the name in the question. This is faster, because it does not search for the name.</summary>
+    /// <summary>Adds an answer for the queried name. This overload is faster because it skips the compression lookup.</summary>
     internal bool TryAddAnswer(DnsRecordType type, uint timeToLive, ReadOnlySpan<byte> data)
     {
         int at = Length;
@@ -157,12 +155,10 @@ public ref struct DnsWriter
         return true;
     }
 
-    /// <summary>Adds the EDNS record of the sender (RFC 6891). Call this method last.</summary>
+    /// <summary>Adds the EDNS record (RFC 6891). Call this method last.</summary>
     /// <param name="udpBytes">The largest UDP message in bytes that the sender accepts.</param>
-    /// <param name="dnssecOk">
-    /// Whether the sender requests DNSSEC signatures. A response repeats the value of its query (RFC 3225 §3).
-    /// </param>
-    /// <param name="code">The same result as in the constructor. This record contains its upper bits.</param>
+    /// <param name="dnssecOk">Whether to request DNSSEC signatures. A response must echo the query's value (RFC 3225 §3).</param>
+    /// <param name="code">The response code passed to the constructor. This record carries its upper bits.</param>
     /// <returns>False if the record does not fit.</returns>
     public bool TryAddEdns(ushort udpBytes, bool dnssecOk = false, DnsResponseCode code = DnsResponseCode.None)
     {
@@ -208,7 +204,7 @@ public ref struct DnsWriter
         Length = at + FixedBytes + length;
     }
 
-    // Writes one label after the other. As soon as the rest of the name was written before, a pointer to it is enough.
+    // Writes labels until the remaining suffix matches an earlier name, then writes a compression pointer to it.
     private bool TryPutName(DnsName name, ref int at)
     {
         (ReadOnlySpan<byte> bytes, int next) = name;
@@ -261,7 +257,7 @@ public ref struct DnsWriter
         return 0;
     }
 
-    // Removes the labels of a name that did not fit, because pointers must not refer to them. Always returns false.
+    // Discards the labels of a name that did not fit, so that later pointers cannot refer to them. Always returns false.
     private bool ResetLabels(int known)
     {
         _labelCount = known;
@@ -276,7 +272,7 @@ public ref struct DnsWriter
         }
     }
 
-    // The positions of labels that pointers can refer to. The number is small, because each new name is compared with all of them.
+    // Label offsets available as compression targets. Kept small because every new name is compared against all of them.
     [InlineArray(Count)]
     private struct Labels
     {

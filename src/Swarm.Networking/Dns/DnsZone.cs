@@ -5,7 +5,7 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Dns;
 
 /// <summary>
-/// All names that a task can resolve: the names in its networks. Writes responses without sockets, clocks or allocations. Immutable and
+/// The names that a task can resolve on its networks. Lookups use no sockets or clocks and do not allocate. This type is immutable and
 /// thread-safe.
 /// </summary>
 public sealed class DnsZone
@@ -13,19 +13,19 @@ public sealed class DnsZone
     /// <summary>The minimum size of the response buffer in bytes.</summary>
     internal const int MinResponseBytes = DnsMessage.MinUdpBytes;
 
-    // The types from 249 to 254 request a complete zone or similar operations (RFC 6895 §3.1). They are not supported.
+    // Types 249 to 254 request zone transfers and similar operations (RFC 6895 §3.1), which are not supported.
     private const DnsRecordType FirstMeta = (DnsRecordType)249;
 
-    // After its labels, a question contains a zero (1 byte), the type (2 bytes) and the class (2 bytes).
+    // The bytes after a question's labels: terminating zero (1), type (2) and class (2).
     private const int QuestionEnd = 5;
     private readonly DnsNetwork[] _networks;
     private readonly byte[] _domain;
 
     /// <summary>Creates a zone.</summary>
-    /// <param name="networks">The networks of a task. If several networks contain a name, the first of them is used.</param>
+    /// <param name="networks">The task's networks. If a name exists on several, the first one wins.</param>
     /// <param name="domain">
-    /// A domain for this cluster, for example <c>swarm.internal</c>. "" for none. All names can also be found in this domain. If a name in
-    /// this domain is unknown, it does not exist, and the query is not forwarded.
+    /// The cluster domain, such as <c>swarm.internal</c>, or an empty string for none. Every name also resolves under this domain. Queries
+    /// for unknown names under it return NXDOMAIN and are not forwarded.
     /// </param>
     /// <exception cref="ArgumentException">The domain is not a valid DNS name.</exception>
     public DnsZone(IEnumerable<DnsNetwork> networks, string domain = "")
@@ -36,29 +36,31 @@ public sealed class DnsZone
         _domain = domain.Length > 0 ? DnsName.Encode(domain)[..^1] : [];
     }
 
-    /// <summary>A zone without names.</summary>
+    /// <summary>Gets an empty zone.</summary>
     public static DnsZone Empty { get; } = new([]);
 
     /// <summary>
-    /// The time in seconds that clients can cache a response. Default: 5. 0 disables caching. A client can use the address of a removed
-    /// task for this time. 5 s is half of the time that a stopping task usually has to finish its work.
+    /// Gets how long clients may cache a response, and thus keep using a removed task's address, in seconds. Zero disables caching. The
+    /// default is 5, half of a task's usual stop grace period.
     /// </summary>
     public uint TimeToLive { get; init; } = 5;
 
-    /// <summary>Whether unknown names are reported as nonexistent. Forwarding them would let a task send data to the outside.</summary>
+    /// <summary>
+    /// Whether unknown names return NXDOMAIN instead of being forwarded, which prevents tasks from exfiltrating data over DNS.
+    /// </summary>
     internal bool IsClosed { get; init; }
 
     /// <summary>Writes the response to a query.</summary>
-    /// <param name="query">The message with the query. It can contain any bytes.</param>
-    /// <param name="response">The buffer for the response, at least <see cref="MinResponseBytes"/>.</param>
+    /// <param name="query">The raw query, which may be malformed.</param>
+    /// <param name="response">The response buffer, at least <see cref="MinResponseBytes"/> long.</param>
     /// <param name="isStream">
-    /// Whether the query came over TCP. If true, the response can fill the buffer. If false, the response is not longer than the client
-    /// accepts. If it is incomplete, it is marked as truncated.
+    /// Whether the query arrived over TCP, in which case the response may fill the buffer. A UDP response is capped at the client's limit
+    /// and flagged if truncated.
     /// </param>
     /// <param name="rotation">Selects which of several addresses comes first. Use random numbers to spread the load.</param>
-    /// <param name="length">The length of the response in bytes. 0 if there is no response.</param>
-    /// <returns>Whether a response was written, and if not, what to do.</returns>
-    /// <exception cref="ArgumentException">The buffer for the response is too small.</exception>
+    /// <param name="length">The response length in bytes, or 0 if none was written.</param>
+    /// <returns>Whether the query was answered, was ignored or should be forwarded.</returns>
+    /// <exception cref="ArgumentException">The response buffer is too small.</exception>
     internal DnsResult WriteResponse(ReadOnlySpan<byte> query, Span<byte> response, bool isStream, ulong rotation, out int length)
     {
         length = 0;
@@ -139,7 +141,7 @@ public sealed class DnsZone
         return null;
     }
 
-    // Removes a suffix from an encoded name. If the name does not end with the suffix, the name stays unchanged.
+    // Strips the suffix, if present, from a wire-format name.
     private static bool TryRemoveSuffix(ReadOnlySpan<byte> name, ReadOnlySpan<byte> suffix, out ReadOnlySpan<byte> rest)
     {
         int at = 0;

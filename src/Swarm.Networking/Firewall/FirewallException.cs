@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Firewall;
 
-/// <summary>The packet filter rejected rules, or its tool could not run. Nothing was changed.</summary>
+/// <summary>
+/// The exception that is thrown when the firewall rejects rules or its command-line tool cannot be run. The rejected change is not applied.
+/// </summary>
 public sealed class FirewallException : IOException
 {
     /// <summary>Creates an exception.</summary>
-    /// <param name="message">What failed, with the output of the tool.</param>
-    /// <param name="innerException">The reason why the tool could not start. Null if it started.</param>
+    /// <param name="message">A description of the failure, including the tool's output.</param>
+    /// <param name="innerException">The exception that prevented the tool from starting, if any.</param>
     public FirewallException(string message, Exception? innerException = null)
         : base(message, innerException) { }
 
-    /// <summary>Gets whether the tool could not start, usually because it is not installed. False if it has rejected the rules.</summary>
+    /// <summary>Gets whether the tool failed to start, usually because it is not installed, as opposed to rejecting the rules.</summary>
     public bool IsToolMissing { get; init; }
 }

@@ -4,7 +4,7 @@ using System.Diagnostics;
 
 namespace Swarm.Networking.Firewall;
 
-/// <summary>Runs a command-line tool of the packet filter in a network namespace.</summary>
+/// <summary>Runs a firewall command-line tool in a network namespace.</summary>
 internal static class FirewallTool
 {
     private const int MaxLines = 6;
@@ -35,7 +35,7 @@ internal static class FirewallTool
         Process process;
         try
         {
-            // A new process gets the network namespace of the thread that starts it.
+            // A child process inherits the network namespace of the thread that starts it.
             process = ns.Run(() => Process.Start(start)!);
         }
         catch (Win32Exception e)
@@ -51,7 +51,7 @@ internal static class FirewallTool
 
         using (process)
         {
-            // Input, output and errors are transferred at the same time. Otherwise the tool could block on a full pipe.
+            // Drain stdout and stderr while writing stdin, or the tool could block on a full pipe.
             Task<string> standardError = process.StandardError.ReadToEndAsync();
             Task<string> standardOutput = process.StandardOutput.ReadToEndAsync();
             try
@@ -61,7 +61,7 @@ internal static class FirewallTool
             }
             catch (IOException)
             {
-                // The tool stopped before it read the complete input. Its error output contains the reason.
+                // The tool exited before reading all of its input. The reason is on stderr.
             }
 
             process.WaitForExit();
@@ -71,7 +71,7 @@ internal static class FirewallTool
         }
     }
 
-    // The error output can repeat a complete rule, which can be a map with thousands of entries.
+    // Errors may quote an entire rule, which can include a map with thousands of entries.
     private static string Truncate(string error) =>
         string.Join('\n', error.Trim().Split('\n').Take(MaxLines).Select(static l => l.Length > MaxLine ? l[..MaxLine] + "…" : l));
 

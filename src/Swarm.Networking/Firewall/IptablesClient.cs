@@ -5,9 +5,9 @@ using System.Text;
 namespace Swarm.Networking.Firewall;
 
 /// <summary>
-/// Manages iptables chains in one network namespace. The names of all its chains start with the same prefix. The chains are replaced
-/// together, each table in one step. Chains and rules of other owners do not change. Uses the tools <c>iptables-save</c> and
-/// <c>iptables-restore</c>. Thread-safe. Do not use two clients with the same prefix, because each removes the chains of the other.
+/// Manages the iptables chains that share a name prefix in a network namespace, using <c>iptables-save</c> and <c>iptables-restore</c>. The
+/// chains are replaced together, atomically per table, and other chains and rules are left untouched. This type is thread-safe, but two
+/// clients must not share a prefix because they would remove each other's chains.
 /// </summary>
 public sealed class IptablesClient
 {
@@ -20,7 +20,7 @@ public sealed class IptablesClient
     /// <summary>Creates a client.</summary>
     /// <param name="ns">The network namespace. Do not dispose it while the client is in use.</param>
     /// <param name="prefix">The prefix of all chain names, for example <c>SWARM-</c>.</param>
-    /// <param name="backend">The part of the kernel that stores the rules. See <see cref="Detect"/>.</param>
+    /// <param name="backend">The iptables backend to use. See <see cref="Detect"/>.</param>
     /// <param name="isIPv6">Whether to use <c>ip6tables</c>.</param>
     public IptablesClient(NetworkNamespace ns, string prefix, IptablesBackend backend, bool isIPv6 = false)
     {
@@ -31,11 +31,8 @@ public sealed class IptablesClient
         _tool = $"{(isIPv6 ? "ip6tables" : "iptables")}-{(backend == IptablesBackend.Legacy ? "legacy" : "nft")}";
     }
 
-    /// <summary>
-    /// Detects which backend a network namespace uses: the backend with more rules, or the default backend of the machine if both have the
-    /// same number.
-    /// </summary>
-    /// <returns>The backend. Null if none works.</returns>
+    /// <summary>Detects which backend a network namespace uses by picking the one with more rules. Ties go to the system default.</summary>
+    /// <returns>The backend, or null if neither is available.</returns>
     public static IptablesBackend? Detect(NetworkNamespace ns)
     {
         ArgumentNullException.ThrowIfNull(ns);
@@ -55,9 +52,9 @@ public sealed class IptablesClient
 
     /// <summary>Replaces all chains with this prefix, and the jumps to them.</summary>
     /// <param name="chains">The desired chains. A chain must come after the chains that it jumps to.</param>
-    /// <returns>The new state of the chains, for <see cref="IsUnchanged"/>.</returns>
-    /// <exception cref="ArgumentException">The name of a chain has another prefix or is too long.</exception>
-    /// <exception cref="FirewallException">A rule was rejected. Its table and all later tables did not change.</exception>
+    /// <returns>A snapshot of the resulting chains to pass to <see cref="IsUnchanged"/>.</returns>
+    /// <exception cref="ArgumentException">A chain name lacks the prefix or is too long.</exception>
+    /// <exception cref="FirewallException">A rule was rejected. Its table and all subsequent tables were left unchanged.</exception>
     public string Apply(IReadOnlyList<IptablesChain> chains)
     {
         ArgumentNullException.ThrowIfNull(chains);
@@ -73,11 +70,9 @@ public sealed class IptablesClient
         return GetState();
     }
 
-    /// <summary>
-    /// Checks whether the chains have not changed since they were applied. Another program can flush the chains or the jumps to them.
-    /// </summary>
+    /// <summary>Checks that the chains are still as applied. Another process may have flushed them or removed the jumps to them.</summary>
     /// <param name="applied">The result of <see cref="Apply"/>.</param>
-    /// <returns>False if something changed. Apply the chains again.</returns>
+    /// <returns>False if the chains have changed and need to be reapplied.</returns>
     /// <exception cref="FirewallException">The rules could not be read.</exception>
     public bool IsUnchanged(string applied) => FormatOwn(Read()) == applied;
 
@@ -88,8 +83,8 @@ public sealed class IptablesClient
     /// <exception cref="FirewallException">The chains could not be removed.</exception>
     public void Clear() => Replace([]);
 
-    /// <summary>Does the same as <see cref="Apply"/>, but does not read the new state.</summary>
-    /// <returns>The number of changed tables. The kernel changes each table in one step.</returns>
+    /// <summary>Like <see cref="Apply"/>, but does not read back the resulting state.</summary>
+    /// <returns>The number of tables updated. Each table is updated atomically.</returns>
     internal int Replace(IReadOnlyList<IptablesChain> chains)
     {
         string script = CreateScript(chains, Read());
@@ -101,7 +96,9 @@ public sealed class IptablesClient
         return script.Split(Commit).Length - 1;
     }
 
-    /// <summary>Creates the script that changes the existing rules to the desired rules. "" if there is nothing to do.</summary>
+    /// <summary>
+    /// Builds the script that turns the existing rules into the desired ones, or an empty string if there is nothing to do.
+    /// </summary>
     internal string CreateScript(IReadOnlyList<IptablesChain> chains, IReadOnlyList<(string Table, string Line)> present)
     {
         var script = new StringBuilder();
@@ -119,7 +116,7 @@ public sealed class IptablesClient
             ];
             script.Append(CultureInfo.InvariantCulture, $"*{table}\n");
 
-            // This line creates the chain, or removes all its rules if it exists.
+            // Declaring a chain creates it, or flushes it if it already exists.
             foreach (string name in desired.Select(static w => w.Name).Concat(obsolete))
             {
                 script.Append(CultureInfo.InvariantCulture, $":{name} - [0:0]\n");
@@ -130,8 +127,7 @@ public sealed class IptablesClient
             string[] allJumps = [.. lines.Where(IsJumpFromElsewhere).Select(static l => l[3..])];
             string[] existingJumps = [.. allJumps.Where(j => !lastJumps.Contains(j))];
 
-            // The jumps must be the first rules of the built-in chains, and each must exist once. If this is already true, they stay
-            // unchanged.
+            // Each jump must appear exactly once, at the top of its built-in chain. Leave the jumps alone if they already do.
             bool areInPlace =
                 existingJumps.SequenceEqual(jumps) && jumps.All(j => AreFirst(lines, j[..j.IndexOf(' ', StringComparison.Ordinal)], jumps));
             foreach (string jump in areInPlace ? [] : existingJumps)
@@ -193,7 +189,7 @@ public sealed class IptablesClient
             .SequenceEqual(desired);
     }
 
-    // Several owners can have a last jump in the same chain. Their order does not matter.
+    // Clients with other prefixes may also append a jump to this chain. Their relative order doesn't matter.
     private bool IsLast(string[] lines, string jump)
     {
         string from = $"-A {jump[..jump.IndexOf(' ', StringComparison.Ordinal)]} ";
@@ -205,11 +201,11 @@ public sealed class IptablesClient
                 .All(l => l.EndsWith(suffix, StringComparison.Ordinal));
     }
 
-    /// <summary>Checks whether other programs have rules for forwarded packets.</summary>
+    /// <summary>Checks whether other software has installed forwarding rules.</summary>
     internal bool HasOtherForwardRules() =>
         Read().Exists(l => l.Table == "filter" && l.Line.StartsWith("-A FORWARD ", StringComparison.Ordinal) && !IsOwn(l));
 
-    /// <summary>Checks whether a chain of any owner has this name after the prefix of its owner.</summary>
+    /// <summary>Checks whether a chain with this name exists under any prefix.</summary>
     internal bool HasChainOfAnyOwner(string name) =>
         Read().Exists(l => l.Line.StartsWith(':') && l.Line.Split(' ')[0].EndsWith("-" + name, StringComparison.Ordinal));
 

@@ -8,9 +8,9 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking.Firewall;
 
 /// <summary>
-/// Detects changes of legacy iptables rules. Reads the tables directly from the kernel (<c>IPT_SO_GET_INFO</c> and
-/// <c>IPT_SO_GET_ENTRIES</c> in <c>linux/netfilter_ipv4/ip_tables.h</c>) and hashes everything except the counters. This is about a hundred
-/// times faster than to start <c>iptables-save</c>. Not thread-safe.
+/// Detects changes to legacy iptables rules by reading the tables directly from the kernel (<c>IPT_SO_GET_INFO</c> and
+/// <c>IPT_SO_GET_ENTRIES</c> in <c>linux/netfilter_ipv4/ip_tables.h</c>) and hashing everything except the counters. This is about 100
+/// times faster than running <c>iptables-save</c>. Not thread-safe.
 /// </summary>
 internal sealed class LegacyRuleTables : IDisposable
 {
@@ -33,7 +33,7 @@ internal sealed class LegacyRuleTables : IDisposable
         _socket = ns.Run(() => LibC.TryCreateSocket(_layout.Family, LibC.SOCK_DGRAM, 0));
     }
 
-    /// <summary>Gets a hash of all rules. Null if the tables could not be read.</summary>
+    /// <summary>Returns a hash of all rules, or null if the tables could not be read.</summary>
     public uint? Read()
     {
         string file = $"/proc/thread-self/net/{_layout.Names}";
@@ -69,7 +69,7 @@ internal sealed class LegacyRuleTables : IDisposable
         MemoryMarshal.Write(entries.AsSpan(NameBytes), in size);
         length = entries.Length;
 
-        // This call fails if the size of the table changed after the first call.
+        // Fails if the table's size has changed since the first call.
         return LibC.getsockopt(_socket, _layout.Level, GetEntries, ref entries[0], ref length) >= 0
             && Add(entries.AsSpan(EntriesHeaderBytes), hash);
     }
@@ -94,8 +94,8 @@ internal sealed class LegacyRuleTables : IDisposable
     }
 
     /// <summary>
-    /// The differences between IPv4 and IPv6: <c>AF_</c>, <c>IPPROTO_</c>, the file with the names of the tables, and the positions of
-    /// fields in an entry.
+    /// The values that differ between IPv4 and IPv6: the <c>AF_</c> and <c>IPPROTO_</c> constants, the file listing the tables, and the
+    /// entry field offsets.
     /// </summary>
     private sealed record Layout(int Family, int Level, string Names, int Next, int Counters)
     {

@@ -2,26 +2,26 @@
 namespace Swarm.Networking.Firewall;
 
 /// <summary>
-/// Manages nftables tables in one network namespace. Each table is replaced in one step, so a packet sees either the old or the new rules.
-/// Tables of other owners do not change. Uses the tool <c>nft</c>. Thread-safe.
+/// Manages nftables tables in a network namespace using <c>nft</c>. Each table is replaced atomically, so a packet sees either the old or
+/// the new rules. Other tables are left untouched. This type is thread-safe.
 /// </summary>
 /// <param name="ns">The network namespace. Do not dispose it while the client is in use.</param>
 public sealed class NftClient(NetworkNamespace ns)
 {
     private const string Tool = "nft";
 
-    // The chains of the tables that this client applied. They are valid until another program changes rules. This cache is important,
-    // because listing a large table takes as long as replacing it.
+    // Chain headers for the tables this client has applied, valid until another process changes the rules. Cached because listing a large
+    // table takes as long as replacing it.
     private readonly Dictionary<string, string> _chainHeaders = [];
     private uint? _generation;
 
     /// <summary>
-    /// Checks whether nftables rules can be set: the tool is installed, the kernel supports them, and this process has permission.
+    /// Checks whether nftables is usable: the tool is installed, the kernel supports it, and this process has permission.
     /// </summary>
-    /// <returns>False if not. Use iptables instead.</returns>
+    /// <returns>True if nftables is usable; false if the caller should fall back to iptables.</returns>
     public bool IsAvailable()
     {
-        // The small kernels of Debian support nftables, but not its tables for IP.
+        // Probe with an IPv4 table, because Debian's minimal kernels support nftables but not its IP families.
         var nothing = new NftTable(NftFamily.IPv4, "swarm-probe", []);
         try
         {
@@ -33,10 +33,10 @@ public sealed class NftClient(NetworkNamespace ns)
         }
     }
 
-    /// <summary>Replaces a table in the kernel. Creates the table if it does not exist.</summary>
+    /// <summary>Creates or replaces a table in the kernel.</summary>
     /// <param name="table">The desired table.</param>
     /// <exception cref="FirewallException">
-    /// A rule was rejected, or the tool is not installed. The table in the kernel did not change.
+    /// A rule was rejected, or the tool is not installed. The existing table is left unchanged.
     /// </exception>
     public void Apply(NftTable table)
     {
@@ -47,7 +47,7 @@ public sealed class NftClient(NetworkNamespace ns)
             uint? before = generation.Read();
             if (before is null || before != _generation)
             {
-                // Another program changed rules, so the cached chains can be wrong.
+                // Another process may have changed the rules, making the cache stale.
                 _chainHeaders.Clear();
             }
 
@@ -65,11 +65,10 @@ public sealed class NftClient(NetworkNamespace ns)
     }
 
     /// <summary>
-    /// Reads a table from the kernel. Compare the result with the result directly after <see cref="Apply"/> to detect changes by other
-    /// programs.
+    /// Reads a table from the kernel. To detect external changes, compare the result with one taken right after <see cref="Apply"/>.
     /// </summary>
     /// <param name="table">The table. Only its family and name are used.</param>
-    /// <returns>The table in the format of <c>nft</c>, without counters. Null if it does not exist.</returns>
+    /// <returns>The table in <c>nft</c> syntax, without counters, or null if it does not exist.</returns>
     /// <exception cref="FirewallException">The tool is not installed.</exception>
     public string? Read(NftTable table)
     {
@@ -86,7 +85,7 @@ public sealed class NftClient(NetworkNamespace ns)
             : null;
     }
 
-    /// <summary>Removes a table. Does nothing if the table does not exist.</summary>
+    /// <summary>Removes a table if it exists.</summary>
     /// <param name="table">The table. Only its family and name are used.</param>
     /// <exception cref="FirewallException">The table could not be removed.</exception>
     public void Remove(NftTable table)

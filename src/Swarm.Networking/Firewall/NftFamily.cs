@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Firewall;
 
-/// <summary>The packets that an nftables table processes.</summary>
+/// <summary>The address family of an nftables table.</summary>
 public enum NftFamily
 {
     /// <summary>IPv4 (<c>ip</c>).</summary>

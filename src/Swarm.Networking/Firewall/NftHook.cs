@@ -7,15 +7,14 @@ namespace Swarm.Networking.Firewall;
 /// <param name="Type"><c>filter</c>, <c>nat</c> or <c>route</c>.</param>
 /// <param name="Name"><c>prerouting</c>, <c>input</c>, <c>forward</c>, <c>output</c> or <c>postrouting</c>.</param>
 /// <param name="Priority">
-/// The order of chains with the same hook. Lower numbers run first: -150 is mangle, -100 destination translation, 0 filter, 100 source
-/// translation.
+/// The order among chains on the same hook, lowest first: -150 for mangle, -100 for DNAT, 0 for filter and 100 for SNAT.
 /// </param>
 public readonly record struct NftHook(string Type, string Name, int Priority)
 {
-    /// <summary>The link whose frames enter the chain, for the hooks <c>ingress</c> and <c>egress</c>. Null for all other hooks.</summary>
+    /// <summary>The device for an <c>ingress</c> or <c>egress</c> hook, or null for other hooks.</summary>
     internal string? Device { get; init; }
 
-    /// <summary>The hook in the format of <c>nft</c>.</summary>
+    /// <summary>The hook in <c>nft</c> syntax.</summary>
     internal string Text =>
         string.Create(
             CultureInfo.InvariantCulture,

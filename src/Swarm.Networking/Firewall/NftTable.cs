@@ -4,37 +4,40 @@ using System.Text;
 
 namespace Swarm.Networking.Firewall;
 
-/// <summary>The desired content of an nftables table. <see cref="NftClient"/> replaces the complete table.</summary>
-/// <param name="Family">The packets that the table processes.</param>
+/// <summary>The desired contents of an nftables table. <see cref="NftClient"/> replaces the entire table.</summary>
+/// <param name="Family">The address family.</param>
 /// <param name="Name">
-/// The name. No other program can use the same name. Allowed are letters, digits, <c>-</c> and <c>_</c>, but no keywords of <c>nft</c>.
+/// The table name, which no other software may use. It can contain letters, digits, <c>-</c> and <c>_</c>, and must not be an <c>nft</c>
+/// keyword.
 /// </param>
 /// <param name="Chains">The chains. A chain must come after the chains that it jumps to.</param>
 public sealed record NftTable(NftFamily Family, string Name, IReadOnlyList<NftChain> Chains)
 {
-    /// <summary>Sets, maps and other declarations before the chains, in the format of <c>nft</c>. Default: "".</summary>
+    /// <summary>Gets the sets, maps and other declarations that precede the chains, in <c>nft</c> syntax. The default is empty.</summary>
     public string Declarations { get; init; } = "";
 
-    /// <summary>Whether the table processes all frames at single links (<c>netdev</c>). <see cref="Family"/> is then ignored.</summary>
+    /// <summary>
+    /// Whether this is a <c>netdev</c> table, which sees every frame on specific devices. If so, <see cref="Family"/> is ignored.
+    /// </summary>
     internal bool IsForFrames { get; init; }
 
-    /// <summary>The family and name in the format of <c>nft</c>.</summary>
+    /// <summary>The family and name in <c>nft</c> syntax.</summary>
     internal string QualifiedName =>
         $"{(Family switch { _ when IsForFrames => "netdev", NftFamily.IPv4 => "ip", NftFamily.IPv6 => "ip6", _ => "inet" })} {CheckName(Name)}";
 
     /// <summary>The chains without their rules, in the format that <c>nft</c> prints.</summary>
     internal string ChainHeaders => string.Concat(Chains.Select(static c => $"chain {c.Name} {{{c.Hook?.Text}"));
 
-    /// <summary>Creates a script that replaces the table in one step.</summary>
+    /// <summary>Creates a script that replaces the table atomically.</summary>
     /// <param name="keepChains">
-    /// Whether the table exists and has the same chains. Then only the rules are replaced. A new chain does not become active at exactly
-    /// the moment when the old chain is removed. A connection that starts between these moments would be translated only partly.
+    /// Whether to replace only the rules, which requires an existing table with the same chains. Swapping chains is not fully atomic, so a
+    /// connection opened during the swap could be only partially NATed.
     /// </param>
     internal string ToScript(bool keepChains = false)
     {
         var script = new StringBuilder();
 
-        // The first line creates the table if it does not exist. Otherwise the second line would fail.
+        // Declare the table first, because flush and delete fail if it doesn't exist.
         script.Append(CultureInfo.InvariantCulture, $"table {QualifiedName}\n{(keepChains ? "flush" : "delete")} table {QualifiedName}\n");
         script.Append(CultureInfo.InvariantCulture, $"table {QualifiedName} {{\n{Declarations}\n");
         foreach (NftChain chain in Chains)

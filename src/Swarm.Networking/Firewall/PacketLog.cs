@@ -6,12 +6,12 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Firewall;
 
 /// <summary>
-/// Receives the texts of the rules that log packets in one network namespace (NFLOG, <c>linux/netfilter/nfnetlink_log.h</c>). It needs no
-/// thread and no timer. A namespace can have only one instance.
+/// Receives the log prefix of each packet logged in a network namespace (NFLOG, <c>linux/netfilter/nfnetlink_log.h</c>), without a
+/// dedicated thread or timer. Only one instance can exist per namespace.
 /// </summary>
 internal sealed class PacketLog : IDisposable
 {
-    /// <summary>The number that connects the rules with this class.</summary>
+    /// <summary>The NFLOG group that rules must log to.</summary>
     public const ushort Group = 1;
 
     // NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_…
@@ -27,13 +27,14 @@ internal sealed class PacketLog : IDisposable
     private const ushort Prefix = 10;
     private readonly Socket _socket;
 
-    /// <summary>Starts to receive.</summary>
-    /// <param name="ns">The namespace. It exists at least until this object is disposed.</param>
-    /// <param name="onText">Receives the text of a rule for each logged packet. Must return immediately.</param>
-    /// <exception cref="NetlinkException">The kernel does not support it, or another program receives these packets.</exception>
+    /// <summary>Starts listening for logged packets.</summary>
+    /// <param name="ns">The namespace, which is kept alive until this object is disposed.</param>
+    /// <param name="onText">Called with the rule's log prefix for each logged packet. Must not block.</param>
+    /// <exception cref="NetlinkException">The kernel does not support NFLOG, or another process is already bound to the group.</exception>
     public PacketLog(NetworkNamespace ns, Action<string> onText)
     {
-        // The header has the family, the version, and the group in network byte order. By default, the kernel collects packets for a second.
+        // The header holds the family, version and big-endian group. A queue length of 1 stops the kernel from batching packets for up to a
+        // second.
         var request = new NetlinkBatch();
         request
             .Begin(Configure)
@@ -48,7 +49,7 @@ internal sealed class PacketLog : IDisposable
         Reading = ReadAsync(onText);
     }
 
-    /// <summary>Completes when this object no longer receives.</summary>
+    /// <summary>A task that completes when the receive loop exits.</summary>
     public Task Reading { get; }
 
     public void Dispose() => _socket.Dispose();
@@ -82,7 +83,7 @@ internal sealed class PacketLog : IDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The object was disposed, or the kernel had to drop messages. The owner sees it in Reading.
+            // The socket was disposed or the kernel dropped messages. The owner finds out when Reading completes.
         }
     }
 }

@@ -6,8 +6,8 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Firewall;
 
 /// <summary>
-/// Reads the generation number of nftables in a network namespace, as defined in <c>linux/netfilter/nf_tables.h</c>. Each change of a rule
-/// increases the number. If the number is the same as before, it is not necessary to list the rules. Not thread-safe.
+/// Reads a network namespace's nftables generation number (<c>linux/netfilter/nf_tables.h</c>). Every ruleset change increments it, so
+/// callers can skip listing the rules while it stays the same. Not thread-safe.
 /// </summary>
 internal sealed class RuleGeneration : IDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class RuleGeneration : IDisposable
         _request.Begin(GetGeneration).Header(default(Header)).End();
     }
 
-    /// <summary>Gets the generation number. Null if the kernel does not support it.</summary>
+    /// <summary>Returns the generation number, or null if the kernel does not support it.</summary>
     public uint? Read()
     {
         uint?[] number = [null];

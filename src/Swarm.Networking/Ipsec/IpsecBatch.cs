@@ -5,8 +5,8 @@ using static Swarm.Networking.Ipsec.IpsecWire;
 namespace Swarm.Networking.Ipsec;
 
 /// <summary>
-/// Changes of associations and policies. <see cref="IpsecClient.Apply(IpsecBatch)"/> sends them together. A batch is not a transaction: the
-/// kernel processes the changes in order, and continues after a rejected change. Not thread-safe.
+/// A set of security association and policy changes that <see cref="IpsecClient.Apply(IpsecBatch)"/> sends together. Batches are not
+/// transactional: the kernel applies changes in order and continues past failures. Not thread-safe.
 /// </summary>
 internal sealed class IpsecBatch
 {
@@ -22,7 +22,7 @@ internal sealed class IpsecBatch
 
     internal NetlinkBatch Messages { get; } = new();
 
-    /// <summary>Removes all changes, so that the batch can be used again.</summary>
+    /// <summary>Clears the batch for reuse.</summary>
     public void Clear()
     {
         Messages.Clear();
@@ -30,10 +30,9 @@ internal sealed class IpsecBatch
     }
 
     /// <summary>
-    /// Adds an association. To change an association, remove it and add it again in the same batch. Packets that are sent between these two
-    /// steps are lost.
+    /// Adds a security association. To update one, remove and re-add it in the same batch; packets sent in between are lost.
     /// </summary>
-    /// <param name="association">The association. If there is one with the same destination and SPI, the change fails (errno 17).</param>
+    /// <param name="association">The association to add. Fails with errno 17 if one with the same destination and SPI exists.</param>
     /// <exception cref="ArgumentException">The association has no key, or one of its other settings is out of range.</exception>
     public IpsecBatch Add(SecurityAssociation association)
     {
@@ -63,7 +62,7 @@ internal sealed class IpsecBatch
         return this;
     }
 
-    /// <summary>Sets a policy. Replaces an existing policy for the same packets in one step.</summary>
+    /// <summary>Adds a policy, atomically replacing any with the same direction, selector and mark.</summary>
     public IpsecBatch Set(IpsecPolicy policy)
     {
         Begin(Message.UpdatePolicy, "set the IPsec policy", TextOf(policy));
@@ -74,7 +73,7 @@ internal sealed class IpsecBatch
 
     /// <summary>Removes a policy.</summary>
     /// <param name="policy">
-    /// The policy. Only its direction, mark and packet selection are used. If it does not exist, the change fails (errno 2).
+    /// The policy to remove, identified by direction, selector and mark. Fails with errno 2 if it does not exist.
     /// </param>
     public IpsecBatch Remove(IpsecPolicy policy)
     {
@@ -84,13 +83,13 @@ internal sealed class IpsecBatch
         return this;
     }
 
-    /// <summary>Describes a change for an error message that starts with "cannot".</summary>
-    /// <param name="index">The position of the change in this batch, from 0.</param>
-    /// <returns>The operation and the object that it changes.</returns>
+    /// <summary>Describes a change for use in a "cannot ..." error message.</summary>
+    /// <param name="index">The zero-based index of the change.</param>
+    /// <returns>The operation and its target.</returns>
     public (string Operation, string Target) Describe(int index) =>
         (_changes[index].Operation, FormattableString.Invariant(_changes[index].Target));
 
-    /// <summary>Creates the error for a rejected change.</summary>
+    /// <summary>Creates the exception for a rejected change.</summary>
     internal NetlinkException ErrorOf(NetlinkFailure failure)
     {
         (string operation, string target) = Describe(failure.Index);

@@ -4,8 +4,8 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Ipsec;
 
 /// <summary>
-/// Manages IPsec in one network namespace, for ESP in transport mode, like the tool <c>ip xfrm</c>. The client uses the network namespace
-/// of the thread that creates it (see <see cref="NetworkNamespace.Run{T}"/>). Needs CAP_NET_ADMIN in this namespace. Thread-safe.
+/// Manages transport-mode ESP, like <c>ip xfrm</c>. The client is bound to the creating thread's network namespace (see
+/// <see cref="NetworkNamespace.Run{T}"/>) and requires CAP_NET_ADMIN there. This type is thread-safe.
 /// </summary>
 internal sealed class IpsecClient : IDisposable
 {
@@ -14,10 +14,10 @@ internal sealed class IpsecClient : IDisposable
     private readonly NetlinkBatch _request = new();
     private readonly IpsecBatch _single = new();
 
-    /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
-    /// <param name="batch">The changes. The batch can be used again.</param>
-    /// <param name="failures">Receives the rejected changes, in order. <see cref="IpsecBatch.Describe"/> describes them.</param>
-    /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
+    /// <summary>Applies a batch, continuing past any changes that the kernel rejects.</summary>
+    /// <param name="batch">The batch to apply, which can be reused afterward.</param>
+    /// <param name="failures">Receives the rejected changes, in order. Use <see cref="IpsecBatch.Describe"/> to format them.</param>
+    /// <exception cref="NetlinkException">Communication with the kernel failed. The batch may have been partially applied.</exception>
     public void Apply(IpsecBatch batch, ICollection<NetlinkFailure> failures)
     {
         lock (_gate)
@@ -26,10 +26,11 @@ internal sealed class IpsecClient : IDisposable
         }
     }
 
-    /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
-    /// <param name="batch">The changes. The batch can be used again.</param>
+    /// <summary>Applies a batch, continuing past any changes that the kernel rejects.</summary>
+    /// <param name="batch">The batch to apply, which can be reused afterward.</param>
     /// <exception cref="NetlinkException">
-    /// The first rejected change and the reason. For an association, errno 93 means that the kernel does not support ESP.
+    /// The kernel rejected one or more changes. Only the first failure is reported. For an association, errno 93 means the kernel lacks ESP
+    /// support.
     /// </exception>
     public void Apply(IpsecBatch batch)
     {
@@ -42,8 +43,8 @@ internal sealed class IpsecClient : IDisposable
     }
 
     /// <summary>Applies a few changes, for example <c>client.Apply(b => b.Add(association).Set(policy))</c>.</summary>
-    /// <param name="fill">Adds the changes to a batch. Do not use the batch after this function returns.</param>
-    /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
+    /// <param name="fill">A callback that adds changes to a batch. It must not retain the batch.</param>
+    /// <exception cref="NetlinkException">The kernel rejected one or more changes. Only the first failure is reported.</exception>
     public void Apply(Func<IpsecBatch, IpsecBatch> fill)
     {
         lock (_gate)
@@ -53,7 +54,7 @@ internal sealed class IpsecClient : IDisposable
         }
     }
 
-    /// <summary>Gets the associations for ESP in transport mode, including those of other programs.</summary>
+    /// <summary>Gets all transport-mode ESP associations, including those created by other processes.</summary>
     /// <returns>The associations in the network namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<SecurityAssociationStatus> GetAssociations() =>
@@ -65,10 +66,8 @@ internal sealed class IpsecClient : IDisposable
             }
         });
 
-    /// <summary>
-    /// Gets the policies, including those of other programs. If a policy has several templates, only the first one is returned.
-    /// </summary>
-    /// <returns>The policies in the network namespace, without policies of single sockets.</returns>
+    /// <summary>Gets all policies, including those created by other processes. Only the first template of each is returned.</summary>
+    /// <returns>The policies in the network namespace, excluding per-socket policies.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<IpsecPolicy> GetPolicies() =>
         List<IpsecPolicy>("list the IPsec policies", IpsecWire.Message.GetPolicy, static (in message, list) =>
@@ -85,7 +84,7 @@ internal sealed class IpsecClient : IDisposable
     {
         lock (_gate)
         {
-            // Other requests of this type have a fixed header. A request for a list must not have it.
+            // Dump requests must omit the fixed header that this message type normally carries.
             _request.Clear();
             _request.Begin((ushort)type, NetlinkFlags.Dump).End();
             return _socket.ReadList(_request, operation, handler);

@@ -5,74 +5,72 @@ using System.Net.Sockets;
 namespace Swarm.Networking.Ipsec;
 
 /// <summary>
-/// Defines what happens with selected packets. If the policy has a <see cref="Template"/>, the packets are encrypted. If
-/// <see cref="Blocks"/> is true, they are dropped. Otherwise they are sent unchanged. There can be one policy for each combination of
-/// direction, packet selection and mark.
+/// Determines how matching packets are handled: encrypted if there is a <see cref="Template"/>, dropped if <see cref="Blocks"/> is true,
+/// and otherwise passed unchanged. Only one policy can exist per direction, selector and mark.
 /// </summary>
-/// <param name="Direction">The direction of the packets.</param>
-/// <param name="Source">The source addresses of the packets.</param>
-/// <param name="Destination">The destination addresses of the packets, with the same address family.</param>
+/// <param name="Direction">The traffic direction.</param>
+/// <param name="Source">The source network to match.</param>
+/// <param name="Destination">The destination network to match, in the same address family.</param>
 internal sealed record IpsecPolicy(IpsecDirection Direction, IPNetwork Source, IPNetwork Destination)
 {
-    /// <summary>Selects packets with this protocol. Default: 0, which means all protocols.</summary>
+    /// <summary>The protocol to match, or 0 (the default) for any.</summary>
     public ProtocolType Protocol { get; init; }
 
-    /// <summary>Selects packets from this port. Default: 0, which means all ports.</summary>
+    /// <summary>The source port to match, or 0 (the default) for any.</summary>
     public ushort SourcePort { get; init; }
 
     /// <summary>
-    /// The bits of <see cref="SourcePort"/> that are compared. Default: all. The other bits of <see cref="SourcePort"/> must be 0.
+    /// The bits of <see cref="SourcePort"/> to compare; all by default. Bits of <see cref="SourcePort"/> outside the mask must be 0.
     /// </summary>
     public ushort SourcePortMask { get; init; } = ushort.MaxValue;
 
-    /// <summary>Selects packets to this port. Default: 0, which means all ports.</summary>
+    /// <summary>The destination port to match, or 0 (the default) for any.</summary>
     public ushort DestinationPort { get; init; }
 
-    /// <summary>Selects packets with this mark. Default: all packets.</summary>
+    /// <summary>The packet mark to match. The default matches all packets.</summary>
     public IpsecMark Mark { get; init; }
 
-    /// <summary>The priority. If several policies select a packet, the policy with the lowest number is used. Default: 0.</summary>
+    /// <summary>The priority. When several policies match, the lowest value wins. The default is 0.</summary>
     public uint Priority { get; init; }
 
     /// <summary>
-    /// Selects the association that encrypts the packets. If there is no such association, the packets are dropped. Default: null, which
-    /// means no encryption.
+    /// Selects the association to encrypt with, or null (the default) for no encryption. Packets are dropped if no association matches.
     /// </summary>
     public IpsecTemplate? Template { get; init; }
 
-    /// <summary>Whether the packets are dropped. Default: false.</summary>
+    /// <summary>Whether to drop matching packets. The default is false.</summary>
     public bool Blocks { get; init; }
 
-    /// <summary>The properties that identify a policy. A new policy replaces the existing policy with the same identity.</summary>
+    /// <summary>This policy reduced to its identifying properties. Setting a policy replaces any with the same identity.</summary>
     internal IpsecPolicy Identity => this with { Priority = 0, Template = null, Blocks = false };
 }
 
-/// <summary>The packets that a policy applies to (<c>linux/xfrm.h</c>).</summary>
+/// <summary>The traffic direction that a policy applies to (<c>linux/xfrm.h</c>).</summary>
 internal enum IpsecDirection
 {
-    /// <summary>Packets to this host. They are accepted only if they were protected as the policy requires.</summary>
+    /// <summary>Inbound packets, which are accepted only if protected as the policy requires.</summary>
     In = 0,
 
-    /// <summary>Packets from this host. They are protected as the policy requires.</summary>
+    /// <summary>Outbound packets, which are protected as the policy requires.</summary>
     Out = 1,
 
     /// <summary>Packets that this host forwards.</summary>
     Forward = 2,
 }
 
-/// <summary>Selects packets by their mark. The default value selects all packets.</summary>
-/// <param name="Value">The required value of the compared bits.</param>
-/// <param name="Mask">The bits that are compared.</param>
+/// <summary>Matches packets by firewall mark. The default value matches all packets.</summary>
+/// <param name="Value">The expected value after masking.</param>
+/// <param name="Mask">The bits to compare.</param>
 internal readonly record struct IpsecMark(uint Value, uint Mask)
 {
-    /// <summary>Selects packets with exactly one mark.</summary>
+    /// <summary>Creates an exact match for a mark.</summary>
     /// <returns>A value that compares all bits.</returns>
     public static IpsecMark Exactly(uint value) => new(value, uint.MaxValue);
 }
 
-/// <summary>Selects the association that a policy uses: an association for ESP in transport mode.</summary>
-/// <param name="Source">The source of the association.</param>
-/// <param name="Destination">The destination of the association.</param>
-/// <param name="RequestId">The request id of the association.</param>
-/// <param name="Spi">The SPI of the association. 0 for any SPI.</param>
+/// <summary>Selects the transport-mode ESP association that a policy uses.</summary>
+/// <param name="Source">The association's source address.</param>
+/// <param name="Destination">The association's destination address.</param>
+/// <param name="RequestId">The association's request ID.</param>
+/// <param name="Spi">The association's SPI, or 0 for any.</param>
 internal sealed record IpsecTemplate(IPAddress Source, IPAddress Destination, uint RequestId, uint Spi = 0);

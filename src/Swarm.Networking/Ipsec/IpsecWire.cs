@@ -50,7 +50,7 @@ internal static class IpsecWire
             }
         );
 
-        // struct xfrm_algo_aead contains a name of 64 bytes, two lengths in bits, and the key.
+        // struct xfrm_algo_aead: a 64-byte name, the key and ICV lengths in bits, then the key.
         Span<byte> aead = stackalloc byte[64 + 8 + key.Length];
         aead.Clear();
         System.Text.Encoding.ASCII.GetBytes(Algorithm, aead);
@@ -60,8 +60,8 @@ internal static class IpsecWire
         batch.Put(AeadAttribute, aead);
         if (association.ReplayWindow > 0)
         {
-            // Without XFRM_STATE_ESN, sequence numbers have 32 bits. This structure is used only because it supports windows of more than
-            // 32 packets.
+            // The ESN structure is used only because it allows windows larger than 32 packets. Sequence numbers stay 32-bit, since
+            // XFRM_STATE_ESN is not set.
             uint window = (uint)association.ReplayWindow;
             batch.Put(WideReplayAttribute, new WideReplay { BitmapWords = (window + 31) / 32, Window = window });
         }
@@ -184,7 +184,7 @@ internal static class IpsecWire
     {
         PolicyInfo info = message.Read<PolicyInfo>(out NetlinkAttributes attributes);
 
-        // Policies of single sockets have higher numbers for their directions.
+        // Skip per-socket policies, which have higher direction values.
         if (message.Type != (ushort)Message.NewPolicy || info.Direction > (byte)IpsecDirection.Forward)
         {
             return null;
@@ -266,7 +266,7 @@ internal static class IpsecWire
     {
         int bits = Math.Min(length, family == 10 ? 128 : 32);
 
-        // Other programs can set bits after the prefix. IPNetwork does not accept such bits.
+        // Clear any host bits left set by other software, because IPNetwork doesn't accept them.
         Span<byte> bytes = MemoryMarshal.AsBytes(new Span<Address>(ref address));
         for (int bit = bits; bit < 8 * bytes.Length; bit++)
         {
@@ -309,7 +309,7 @@ internal static class IpsecWire
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct AssociationKey(Address Destination, uint Spi, ushort Family, byte Protocol);
 
-    /// <summary><c>struct xfrm_lifetime_cfg</c>: the limits for a warning and for the end of an association.</summary>
+    /// <summary><c>struct xfrm_lifetime_cfg</c>: the soft (warning) and hard (expiry) limits.</summary>
     [StructLayout(LayoutKind.Sequential)]
     internal readonly record struct Lifetime(
         ulong BytesSoft,

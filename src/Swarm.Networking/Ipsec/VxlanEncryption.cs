@@ -9,61 +9,63 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Ipsec;
 
 /// <summary>
-/// The desired encryption of VXLAN traffic to other hosts. <see cref="Apply(IpsecClient)"/> configures the kernel. All hosts have the same
-/// keys and derive everything else from their addresses, so they negotiate nothing. The format on the wire is the same as in encrypted
-/// overlay networks of Docker Engine.
+/// The desired encryption settings for VXLAN traffic between hosts, which <see cref="Apply(IpsecClient)"/> programs into the kernel. No
+/// negotiation is needed, because hosts share their keys and derive everything else from their addresses. The wire format matches Docker
+/// Engine's encrypted overlay networks.
 /// </summary>
 /// <remarks>
 /// <para>
-/// To replace a key without packet loss, use three steps: add the new key at the end of the list, move it to the front, remove the old key.
-/// Complete each step on all hosts before you start the next step.
+/// To rotate a key without packet loss, append the new key, move it to the front, and then remove the old key. Complete each step on all
+/// hosts before starting the next.
 /// </para>
 /// <para>
-/// The source port of a packet decides whether it is encrypted. Packets from <see cref="FirstSourcePort"/> and above are encrypted.
-/// Programs do not get these ports. Use them for encrypted tunnels (<see cref="Links.VxlanLink.FirstSourcePort"/>), and lower ports for
-/// other tunnels. So a change of packet filter rules cannot disable the encryption. Packets to a host that is not a peer are dropped. Only
-/// incoming packets without encryption need a rule that drops them. See <see cref="CreateFirewallTable"/>.
+/// Packets are selected for encryption by source port, so firewall changes cannot disable it. Encrypted tunnels must use ports from
+/// <see cref="FirstSourcePort"/> up (see <see cref="Links.VxlanLink.FirstSourcePort"/>), which lie above the default ephemeral range, and
+/// other tunnels must use lower ports. Packets to hosts that are not peers are dropped. Firewall rules are needed only to drop unencrypted
+/// inbound packets; see <see cref="CreateFirewallTable"/>.
 /// </para>
 /// <para>
-/// Receivers accept packets in any order (<see cref="SecurityAssociation.ReplayWindow"/> is 0). The reason: after a restart, a host starts
-/// again with sequence number 1 and the same keys. With a replay window, its packets could be rejected for hours.
+/// Replay protection is disabled (<see cref="SecurityAssociation.ReplayWindow"/> is 0) because a restarted host begins again at sequence
+/// number 1 with the same keys, and a replay window could reject its packets for hours.
 /// </para>
 /// </remarks>
-/// <param name="Host">The address of this host, as the other hosts know it.</param>
-/// <param name="Peers">The addresses of the other hosts, with the same address family.</param>
-/// <param name="Keys">The keys. The first key encrypts. All keys decrypt. Without keys, packets that must be encrypted are dropped.</param>
+/// <param name="Host">This host's address as seen by its peers.</param>
+/// <param name="Peers">The peer addresses, in the same address family.</param>
+/// <param name="Keys">
+/// The shared keys. The first is used to encrypt, and any can decrypt. If there are none, packets that require encryption are dropped.
+/// </param>
 internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAddress> Peers, IReadOnlyList<VxlanKey> Keys)
 {
     /// <summary>
-    /// The number of bytes by which the MTU of an encrypted tunnel must be smaller, so that its packets are not split. Applies to links
-    /// whose MTU is a multiple of four, for example 1500.
+    /// The number of bytes to subtract from an encrypted tunnel's MTU to avoid fragmentation. Assumes that the link MTU is a multiple of
+    /// four, such as 1500.
     /// </summary>
     public const int Overhead = 26;
 
-    /// <summary>The first source port whose packets are encrypted. Packets from higher ports are also encrypted.</summary>
+    /// <summary>The source port at or above which packets are encrypted.</summary>
     public const ushort FirstSourcePort = 0xf000;
 
-    // An association is replaced when half of its sequence numbers are used. The other half is enough until the next call of Apply.
+    // Replace an association halfway through its sequence numbers, leaving enough headroom to last until the next Apply call.
     private const uint MaxSequence = uint.MaxValue / 2;
     private const int NoSuchAssociation = 3;
     private const int NoSuchPolicy = 2;
 
-    /// <summary>The UDP port of the tunnels. Default: 4789.</summary>
+    /// <summary>The VXLAN UDP port. The default is 4789.</summary>
     public ushort Port { get; init; } = 4789;
 
     /// <summary>
-    /// The request id of all associations and policies that <see cref="Apply(IpsecClient)"/> creates. It removes all others with the same
-    /// id, so no other program on this host can use this id. Other hosts can use a different id. Default: 0x0E5B0E5B.
+    /// The request ID for the associations and policies that <see cref="Apply(IpsecClient)"/> creates. Any others with this ID are removed,
+    /// so no other software on this host may use it. It need not match across hosts. The default is 0x0E5B0E5B.
     /// </summary>
     public uint RequestId { get; init; } = 0x0E5B0E5B;
 
     /// <summary>
-    /// Gets the SPI of packets from one host to another. It is the 32-bit FNV-1a hash of the source (16 bytes, IPv4 as ::ffff:a.b.c.d), the
-    /// tag of the key (4 bytes, big-endian) and the destination (16 bytes).
+    /// Computes the SPI for traffic from one host to another as the 32-bit FNV-1a hash of the source (16 bytes, IPv4 as ::ffff:a.b.c.d),
+    /// key tag (4 bytes, big-endian) and destination (16 bytes).
     /// </summary>
     /// <param name="source">The host that encrypts.</param>
     /// <param name="destination">The host that decrypts.</param>
-    /// <param name="tag">The tag of the key.</param>
+    /// <param name="tag">The key tag.</param>
     /// <returns>The SPI, which is the same on both hosts.</returns>
     public static uint GetSpi(IPAddress source, IPAddress destination, uint tag)
     {
@@ -81,15 +83,14 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     }
 
     /// <summary>
-    /// Gets the desired associations: for each peer and each key, one in each direction. The associations for old keys are kept, so that
-    /// packets in flight are not lost when the first key changes.
+    /// Gets the desired associations, one per peer, key and direction. Old keys are included so that in-flight packets survive a key
+    /// rotation.
     /// </summary>
-    /// <returns>The associations. Each combination of destination and SPI exists once.</returns>
+    /// <returns>The associations, unique by destination and SPI.</returns>
     public IReadOnlyList<SecurityAssociation> GetAssociations()
     {
-        // Two peers can have the same SPI for packets to this host. If they use the same key, one association is enough for both, because a
-        // receiver ignores the source. If they use different keys, the key with the lower index is used. The peers are sorted, because the
-        // result must not depend on their order.
+        // Inbound SPIs from two peers can collide. With the same key, one association serves both, since the receiver ignores the source.
+        // With different keys, the earlier key wins. Sort the peers to keep the result deterministic.
         var all = new OrderedDictionary<(IPAddress Destination, uint Spi), SecurityAssociation>();
         IPAddress[] peers = [.. Peers.OrderBy(static p => p.ToString(), StringComparer.Ordinal)];
         foreach (VxlanKey key in Keys)
@@ -142,15 +143,15 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     }
 
     /// <summary>
-    /// Creates the nftables rules that drop incoming packets of these networks if they are not encrypted. Apply the rules before you enable
-    /// the tunnels. Other programs cannot accept a dropped packet, also if they use iptables.
+    /// Creates nftables rules that drop unencrypted inbound packets for the given networks. Apply them before bringing the tunnels up.
+    /// Other software cannot override the drop, even through iptables.
     /// </summary>
-    /// <param name="name">The name of the table. No other program can use the same name.</param>
-    /// <param name="networks">The numbers of the encrypted networks (<see cref="Links.VxlanLink.NetworkId"/>).</param>
+    /// <param name="name">The table name, which no other software may use.</param>
+    /// <param name="networks">The VNIs of the encrypted networks (<see cref="Links.VxlanLink.NetworkId"/>).</param>
     public NftTable CreateFirewallTable(string name, IEnumerable<uint> networks)
     {
-        // The network number follows after 8 bytes of UDP and 4 bytes of flags. IPv6 packets can arrive here in fragments, and the number could
-        // be in the second fragment. Any condition about the connection lets the kernel join the fragments first. This one is always true.
+        // The VNI follows the 8-byte UDP header and 4 bytes of flags. IPv6 packets can reach this hook fragmented, with the VNI in the
+        // second fragment, so add an always-true conntrack match to force reassembly.
         bool isIPv6 = Host.AddressFamily == AddressFamily.InterNetworkV6;
         string joined = isIPv6 ? "ct state invalid,established,related,new,untracked " : "";
         return new NftTable(
@@ -173,14 +174,13 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     }
 
     /// <summary>
-    /// Creates the same rules as <see cref="CreateFirewallTable"/> for hosts without nftables. They need the modules <c>u32</c> and
-    /// <c>policy</c> of iptables.
+    /// The iptables equivalent of <see cref="CreateFirewallTable"/>, for hosts without nftables. Requires the <c>u32</c> and <c>policy</c>
+    /// match modules.
     /// </summary>
     /// <param name="prefix">The prefix of the <see cref="IptablesClient"/> that applies the rules.</param>
-    /// <param name="networks">The numbers of the encrypted networks (<see cref="Links.VxlanLink.NetworkId"/>).</param>
+    /// <param name="networks">The VNIs of the encrypted networks (<see cref="Links.VxlanLink.NetworkId"/>).</param>
     /// <returns>
-    /// A chain in the table <c>filter</c>. Use <c>ip6tables</c> if the address of this host is an IPv6 address. Otherwise use
-    /// <c>iptables</c>.
+    /// A chain for the <c>filter</c> table. Apply it with <c>ip6tables</c> if the host address is IPv6, or <c>iptables</c> otherwise.
     /// </returns>
     public IptablesChain CreateFirewallChain(string prefix, IEnumerable<uint> networks)
     {
@@ -204,33 +204,35 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     }
 
     /// <summary>
-    /// Configures the kernel with the fewest possible changes. Changes only associations and policies with this <see cref="RequestId"/>.
-    /// Call this method regularly, at least once for every two thousand million packets to a peer. It replaces associations before their
-    /// sequence numbers are used up.
+    /// Reconciles the kernel state with minimal changes, touching only the associations and policies for this <see cref="RequestId"/>. Call
+    /// it at least once per two billion packets sent to a peer, so that associations are replaced before their sequence numbers run out.
     /// </summary>
     /// <param name="client">The client for the network namespace in which the tunnels were created.</param>
-    /// <returns>The number of changes. 0 if the kernel already had the desired state.</returns>
-    /// <exception cref="NetlinkException">The first rejected change and the reason. The other changes were applied.</exception>
+    /// <returns>The number of changes, or 0 if the kernel was already up to date.</returns>
+    /// <exception cref="NetlinkException">
+    /// The kernel rejected one or more changes and applied the rest. Only the first failure is reported.
+    /// </exception>
     public int Apply(IpsecClient client)
     {
         return Apply(client, GetChanges(client.GetAssociations(), client.GetPolicies()));
     }
 
     /// <summary>
-    /// Removes everything that <see cref="Apply(IpsecClient)"/> created. Remove the tunnels first. Otherwise they send their packets
-    /// without encryption.
+    /// Removes everything that <see cref="Apply(IpsecClient)"/> created. Remove the tunnels first, or they will send unencrypted traffic.
     /// </summary>
     /// <param name="client">The client for the network namespace in which the tunnels were created.</param>
-    /// <returns>The number of changes. 0 if there was nothing to remove.</returns>
-    /// <exception cref="NetlinkException">The first rejected change and the reason. The other changes were applied.</exception>
+    /// <returns>The number of changes, or 0 if there was nothing to remove.</returns>
+    /// <exception cref="NetlinkException">
+    /// The kernel rejected one or more changes and applied the rest. Only the first failure is reported.
+    /// </exception>
     public int Clear(IpsecClient client)
     {
         return Apply(client, Changes(client.GetAssociations(), [], client.GetPolicies(), []));
     }
 
     /// <summary>
-    /// Gets the position of the network number for the module <c>u32</c> of iptables: the upper three bytes of the second word after the UDP
-    /// header, which has 8 bytes. The length of an IPv4 header varies, so the rule reads it from the packet.
+    /// Gets the iptables <c>u32</c> offset of the VNI, which occupies the upper three bytes of the second word after the 8-byte UDP header.
+    /// The IPv4 header length varies, so it is read from the packet.
     /// </summary>
     internal static string GetNetworkPosition(bool isIPv6) => isIPv6 ? "52" : "0>>22&0x3C@12";
 
@@ -247,7 +249,7 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
             : [];
     }
 
-    /// <summary>Gets the necessary changes. Their order ensures that each policy always finds its association.</summary>
+    /// <summary>Computes the required changes, ordered so that no policy refers to a missing association.</summary>
     internal IpsecBatch GetChanges(IReadOnlyList<SecurityAssociationStatus> associations, IReadOnlyList<IpsecPolicy> policies) =>
         Changes(associations, GetAssociations(), policies, GetPolicies());
 
@@ -256,7 +258,7 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
         var failures = new List<NetlinkFailure>(0);
         client.Apply(changes, failures);
 
-        // If an association or policy no longer exists, its removal is not an error.
+        // Ignore failures to remove something that is already gone.
         IEnumerable<NetlinkFailure> realFailures = failures.Where(f =>
             !changes.IsRemoval(f.Index) || f.Errno is not (NoSuchAssociation or NoSuchPolicy)
         );

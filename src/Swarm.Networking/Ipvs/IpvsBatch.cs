@@ -4,9 +4,9 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Ipvs;
 
 /// <summary>
-/// Changes of IPVS services and destinations. <see cref="IpvsClient.Apply(IpvsBatch)"/> sends thousands of changes in a few calls. A batch
-/// is not a transaction: the kernel processes the changes in order, and continues after a rejected change. Use
-/// <see cref="IpvsClient.CreateBatch"/> to create a batch. Not thread-safe.
+/// A set of IPVS service and destination changes, created by <see cref="IpvsClient.CreateBatch"/>.
+/// <see cref="IpvsClient.Apply(IpvsBatch)"/> can send thousands of them in a few system calls. Batches are not transactional: the kernel
+/// applies changes in order and continues past failures. Not thread-safe.
 /// </summary>
 public sealed class IpvsBatch
 {
@@ -20,19 +20,19 @@ public sealed class IpvsBatch
 
     internal NetlinkBatch Messages { get; } = new();
 
-    /// <summary>Removes all changes, so that the batch can be used again.</summary>
+    /// <summary>Clears the batch for reuse.</summary>
     public void Clear()
     {
         Messages.Clear();
         _changes.Clear();
     }
 
-    /// <summary>Adds a service. It has no destinations at first.</summary>
-    /// <param name="service">The service. If there is one with the same key, the change fails (errno 17).</param>
+    /// <summary>Adds a service with no destinations.</summary>
+    /// <param name="service">The service to add. Fails with errno 17 if its key already exists.</param>
     /// <returns>This batch.</returns>
     public IpvsBatch Add(IpvsService service) => Put(IpvsWire.Command.NewService, service);
 
-    /// <summary>Replaces the settings of a service. Its destinations and connections do not change.</summary>
+    /// <summary>Updates a service's settings without affecting its destinations or connections.</summary>
     /// <param name="service">The service. If it does not exist, the change fails (errno 3).</param>
     /// <returns>This batch.</returns>
     public IpvsBatch Update(IpvsService service) => Put(IpvsWire.Command.SetService, service);
@@ -49,26 +49,23 @@ public sealed class IpvsBatch
     }
 
     /// <summary>
-    /// Adds a destination to a service. The change fails (errno 22) if no link in the network namespace ever had an address, not even the
-    /// loopback link.
+    /// Adds a destination to a service. Fails with errno 22 if no link in the network namespace, including loopback, has ever had an
+    /// address.
     /// </summary>
     /// <param name="service">The service. If it does not exist, the change fails (errno 3).</param>
-    /// <param name="destination">The destination. If there is one with the same address and port, the change fails (errno 17).</param>
+    /// <param name="destination">The destination to add. Fails with errno 17 if one with the same address and port exists.</param>
     /// <returns>This batch.</returns>
     public IpvsBatch Add(IpvsServiceKey service, IpvsDestination destination) => Put(IpvsWire.Command.NewDestination, service, destination);
 
     /// <summary>
-    /// Replaces the settings of a destination. With weight 0, it gets no new connections, and its open connections continue.
+    /// Updates a destination's settings. A weight of 0 drains it: existing connections continue, but it receives no new ones.
     /// </summary>
     /// <param name="destination">The destination. If it does not exist, the change fails (errno 2).</param>
     /// <returns>This batch.</returns>
     public IpvsBatch Update(IpvsServiceKey service, IpvsDestination destination) =>
         Put(IpvsWire.Command.SetDestination, service, destination);
 
-    /// <summary>
-    /// Removes a destination. Its open connections then get no more responses. To avoid this, set the weight to 0 and wait some time before
-    /// you remove the destination.
-    /// </summary>
+    /// <summary>Removes a destination, breaking its open connections. To drain it first, set its weight to 0 and wait.</summary>
     /// <param name="destination">
     /// The destination. Only its address and port are used. If it does not exist, the change fails (errno 2).
     /// </param>
@@ -76,9 +73,9 @@ public sealed class IpvsBatch
     public IpvsBatch Remove(IpvsServiceKey service, IpvsDestination destination) =>
         Put(IpvsWire.Command.DeleteDestination, service, destination);
 
-    /// <summary>Describes a change for an error message that starts with "cannot".</summary>
-    /// <param name="index">The position of the change in this batch, from 0.</param>
-    /// <returns>The operation and the object that it changes.</returns>
+    /// <summary>Describes a change for use in a "cannot ..." error message.</summary>
+    /// <param name="index">The zero-based index of the change.</param>
+    /// <returns>The operation and its target.</returns>
     internal (string Operation, string Target) Describe(int index)
     {
         Change change = _changes[index];

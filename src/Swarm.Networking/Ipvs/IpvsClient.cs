@@ -6,9 +6,9 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking.Ipvs;
 
 /// <summary>
-/// Manages the kernel's load balancer (IPVS) in one network namespace. This is what the tool <c>ipvsadm</c> does, but without a new process
-/// for each change. The client uses the network namespace of the thread that creates it (see <see cref="NetworkNamespace.Run{T}"/>). Needs
-/// CAP_NET_ADMIN in this namespace. Thread-safe.
+/// Manages the kernel load balancer (IPVS), like <c>ipvsadm</c> but without spawning a process per change. The client is bound to the
+/// creating thread's network namespace (see <see cref="NetworkNamespace.Run{T}"/>) and requires CAP_NET_ADMIN there. This type is
+/// thread-safe.
 /// </summary>
 public sealed class IpvsClient : IDisposable
 {
@@ -20,12 +20,8 @@ public sealed class IpvsClient : IDisposable
     private readonly ushort _family;
     private IpvsOptionSocket? _options;
 
-    /// <summary>
-    /// Creates a client for the network namespace of the calling thread. If IPVS is a kernel module, the kernel loads it.
-    /// </summary>
-    /// <exception cref="NetlinkException">
-    /// Errno 2: this kernel does not support IPVS. Other numbers: communication with the kernel failed.
-    /// </exception>
+    /// <summary>Creates a client for the calling thread's network namespace, loading the IPVS kernel module if necessary.</summary>
+    /// <exception cref="NetlinkException">The kernel does not support IPVS (errno 2), or communication with the kernel failed.</exception>
     public IpvsClient()
     {
         _socket = new NetlinkSocket(NetlinkProtocol.Generic);
@@ -44,9 +40,10 @@ public sealed class IpvsClient : IDisposable
     }
 
     /// <summary>
-    /// Checks whether IPVS can be used in the network namespace of the calling thread. Changes nothing, but can load the kernel module.
+    /// Checks whether IPVS is available in the calling thread's network namespace. The only possible side effect is loading the kernel
+    /// module.
     /// </summary>
-    /// <returns>Whether IPVS can be used, or the reason why not.</returns>
+    /// <returns>A value indicating whether IPVS is available and, if not, why.</returns>
     public static IpvsSupport Probe()
     {
         try
@@ -61,13 +58,13 @@ public sealed class IpvsClient : IDisposable
         }
     }
 
-    /// <summary>Creates an empty batch for many changes.</summary>
+    /// <summary>Creates an empty batch.</summary>
     public IpvsBatch CreateBatch() => new(_family);
 
-    /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
-    /// <param name="batch">The changes. The batch can be used again.</param>
-    /// <param name="failures">Receives the rejected changes, in order. <see cref="IpvsBatch.Describe"/> describes them.</param>
-    /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
+    /// <summary>Applies a batch, continuing past any changes that the kernel rejects.</summary>
+    /// <param name="batch">The batch to apply, which can be reused afterward.</param>
+    /// <param name="failures">Receives the rejected changes, in order. Use <see cref="IpvsBatch.Describe"/> to format them.</param>
+    /// <exception cref="NetlinkException">Communication with the kernel failed. The batch may have been partially applied.</exception>
     internal void Apply(IpvsBatch batch, ICollection<NetlinkFailure> failures)
     {
         ArgumentNullException.ThrowIfNull(batch);
@@ -77,9 +74,9 @@ public sealed class IpvsClient : IDisposable
         }
     }
 
-    /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
-    /// <param name="batch">The changes. The batch can be used again.</param>
-    /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
+    /// <summary>Applies a batch, continuing past any changes that the kernel rejects.</summary>
+    /// <param name="batch">The batch to apply, which can be reused afterward.</param>
+    /// <exception cref="NetlinkException">The kernel rejected one or more changes. Only the first failure is reported.</exception>
     public void Apply(IpvsBatch batch)
     {
         var failures = new List<NetlinkFailure>(0);
@@ -90,49 +87,50 @@ public sealed class IpvsClient : IDisposable
         }
     }
 
-    /// <summary>Adds a service. It has no destinations at first.</summary>
+    /// <summary>Adds a service with no destinations.</summary>
     /// <exception cref="NetlinkException">
-    /// The service exists (errno 17), the scheduler does not exist (errno 2), or another error.
+    /// The service already exists (errno 17), the scheduler is unknown (errno 2), or another error occurred.
     /// </exception>
     public void Add(IpvsService service) => ApplySingle(batch => batch.Add(service));
 
-    /// <summary>Replaces the settings of a service. Its destinations and connections do not change.</summary>
-    /// <exception cref="NetlinkException">The service does not exist (errno 3), or another error.</exception>
+    /// <summary>Updates a service's settings without affecting its destinations or connections.</summary>
+    /// <exception cref="NetlinkException">The service does not exist (errno 3), or another error occurred.</exception>
     public void Update(IpvsService service) => ApplySingle(batch => batch.Update(service));
 
     /// <summary>Removes a service and its destinations.</summary>
-    /// <exception cref="NetlinkException">The service does not exist (errno 3), or another error.</exception>
+    /// <exception cref="NetlinkException">The service does not exist (errno 3), or another error occurred.</exception>
     public void Remove(IpvsServiceKey service) => ApplySingle(batch => batch.Remove(service));
 
     /// <summary>Adds a destination to a service.</summary>
     /// <exception cref="NetlinkException">
-    /// The destination exists (errno 17), the service does not exist (errno 3), or another error.
+    /// The destination already exists (errno 17), the service does not exist (errno 3), or another error occurred.
     /// </exception>
     public void Add(IpvsServiceKey service, IpvsDestination destination) => ApplySingle(batch => batch.Add(service, destination));
 
     /// <summary>
-    /// Replaces the settings of a destination. With weight 0, it gets no new connections, and its open connections continue.
+    /// Updates a destination's settings. A weight of 0 drains it: existing connections continue, but it receives no new ones.
     /// </summary>
-    /// <exception cref="NetlinkException">The destination (errno 2) or the service (errno 3) does not exist, or another error.</exception>
+    /// <exception cref="NetlinkException">
+    /// The destination (errno 2) or service (errno 3) does not exist, or another error occurred.
+    /// </exception>
     public void Update(IpvsServiceKey service, IpvsDestination destination) => ApplySingle(batch => batch.Update(service, destination));
 
-    /// <summary>
-    /// Removes a destination. This breaks its open connections. To avoid this, set the weight to 0 and wait some time before you remove the
-    /// destination.
-    /// </summary>
+    /// <summary>Removes a destination, breaking its open connections. To drain it first, set its weight to 0 and wait.</summary>
     /// <param name="destination">The destination. Only its address and port are used.</param>
-    /// <exception cref="NetlinkException">The destination (errno 2) or the service (errno 3) does not exist, or another error.</exception>
+    /// <exception cref="NetlinkException">
+    /// The destination (errno 2) or service (errno 3) does not exist, or another error occurred.
+    /// </exception>
     public void Remove(IpvsServiceKey service, IpvsDestination destination) => ApplySingle(batch => batch.Remove(service, destination));
 
-    /// <summary>Removes all services in the network namespace, including those of other programs.</summary>
+    /// <summary>Removes all services in the network namespace, including those created by other processes.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public void Flush() => Execute(IpvsWire.Command.Flush, "remove all IPVS services");
 
-    /// <summary>Sets the counters of all services and destinations to 0.</summary>
+    /// <summary>Resets all service and destination counters.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public void ResetStatistics() => Execute(IpvsWire.Command.Zero, "reset the statistics of IPVS");
 
-    /// <summary>Gets all services in the network namespace, including those of other programs.</summary>
+    /// <summary>Gets all services in the network namespace, including those created by other processes.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<IpvsServiceStatus> GetServices() =>
         List<IpvsServiceStatus>("list the IPVS services", IpvsWire.Command.GetService, null, static (in message, list) =>
@@ -144,7 +142,7 @@ public sealed class IpvsClient : IDisposable
         });
 
     /// <summary>Gets the destinations of a service.</summary>
-    /// <returns>The destinations. Empty if the service does not exist.</returns>
+    /// <returns>The destinations, or an empty list if the service does not exist.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<IpvsDestinationStatus> GetDestinations(IpvsServiceKey service) =>
         List<IpvsDestinationStatus>(
@@ -154,8 +152,8 @@ public sealed class IpvsClient : IDisposable
             service.Family == AddressFamily.InterNetworkV6 ? ReadDestinationV6 : ReadDestinationV4
         );
 
-    /// <summary>Gets the destinations of many services. This is several times faster than a request for each service.</summary>
-    /// <param name="services">The services. Services that do not exist are ignored.</param>
+    /// <summary>Gets the destinations of multiple services. This is several times faster than querying them individually.</summary>
+    /// <param name="services">The services to query. Any that do not exist are skipped.</param>
     /// <returns>The destinations, each with its service. For an IPv4 service, only IPv4 destinations are returned.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<(IpvsServiceKey Service, IpvsDestination Destination)> GetDestinations(IEnumerable<IpvsServiceKey> services)
@@ -181,7 +179,7 @@ public sealed class IpvsClient : IDisposable
         return all;
     }
 
-    /// <summary>Gets the version of IPVS and the size of its connection table.</summary>
+    /// <summary>Gets the IPVS version and connection table size.</summary>
     /// <returns>The version and size.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IpvsInfo GetInfo()
@@ -194,8 +192,8 @@ public sealed class IpvsClient : IDisposable
         );
     }
 
-    /// <summary>Gets the times after which connections without packets are deleted.</summary>
-    /// <returns>The times.</returns>
+    /// <summary>Gets the connection idle timeouts.</summary>
+    /// <returns>The current timeouts.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IpvsTimeouts GetTimeouts()
     {
@@ -207,10 +205,8 @@ public sealed class IpvsClient : IDisposable
         );
     }
 
-    /// <summary>
-    /// Sets the times after which connections without packets are deleted. A connection uses the new time from its next packet.
-    /// </summary>
-    /// <param name="timeouts">The times. Times that are 0 do not change.</param>
+    /// <summary>Sets the connection idle timeouts. Existing connections pick them up with their next packet.</summary>
+    /// <param name="timeouts">The new timeouts. A zero value leaves that timeout unchanged.</param>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public void SetTimeouts(IpvsTimeouts timeouts)
     {
@@ -226,7 +222,7 @@ public sealed class IpvsClient : IDisposable
     }
 
     /// <summary>
-    /// Gets the connections that IPVS tracks. The kernel returns them as text, so reading many thousands of connections takes some time.
+    /// Gets the connections tracked by IPVS. The kernel reports them as text, so this can be slow with many thousands of connections.
     /// </summary>
     /// <returns>The connections in the network namespace.</returns>
     /// <exception cref="NetlinkException">This process cannot enter the network namespace.</exception>
@@ -290,7 +286,7 @@ public sealed class IpvsClient : IDisposable
         }
     }
 
-    // Reads a response in which all attributes are 32-bit numbers. The index in the result is the type of the attribute.
+    // Reads a response made up of 32-bit attributes into an array indexed by attribute type.
     private uint[] Get(IpvsWire.Command command, string operation, ushort last)
     {
         uint[] values = new uint[last + 1];

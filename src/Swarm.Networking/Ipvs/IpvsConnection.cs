@@ -22,7 +22,7 @@ public sealed record IpvsConnection
     /// <summary>Gets the state, for example ESTABLISHED, FIN_WAIT or UDP.</summary>
     public required string State { get; init; }
 
-    /// <summary>Gets the time until the connection is deleted if it has no more packets.</summary>
+    /// <summary>Gets the time remaining until the connection expires if it stays idle.</summary>
     public TimeSpan Expires { get; init; }
 
     // Example: "TCP C0A83202 9C40 0A000003 0050 0A000004 0050 ESTABLISHED 899". IPv6 addresses are in brackets in some kernel versions.

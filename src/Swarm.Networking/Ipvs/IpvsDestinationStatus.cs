@@ -13,7 +13,7 @@ public readonly record struct IpvsDestinationStatus
     /// <summary>Gets the number of connections in other states.</summary>
     public uint InactiveConnections { get; init; }
 
-    /// <summary>Gets the number of clients that stay with this destination because of persistence.</summary>
+    /// <summary>Gets the number of clients pinned to this destination by persistence.</summary>
     public uint PersistentConnections { get; init; }
 
     /// <summary>Gets the counters.</summary>

@@ -9,9 +9,9 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking.Ipvs;
 
 /// <summary>
-/// Reads IPVS destinations with a socket option (<c>IP_VS_SO_GET_DESTS</c> in <c>linux/ip_vs.h</c>). This older interface needs one call
-/// for each service, netlink needs three. It supports only IPv4. The file <c>/proc/net/ip_vs</c> contains all services, but omits some of
-/// them as soon as a second network namespace also has services. Not thread-safe.
+/// Reads IPVS destinations through a socket option (<c>IP_VS_SO_GET_DESTS</c> in <c>linux/ip_vs.h</c>). This legacy interface is IPv4-only,
+/// but takes one call per service where netlink takes three. <c>/proc/net/ip_vs</c> is not an alternative, because it omits some services
+/// when another network namespace also uses IPVS. Not thread-safe.
 /// </summary>
 internal sealed class IpvsOptionSocket : IDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class IpvsOptionSocket : IDisposable
         }
     }
 
-    /// <summary>Adds the destinations of a service to a list. Adds nothing if the service does not exist.</summary>
+    /// <summary>Appends a service's destinations to a list. Does nothing if the service does not exist.</summary>
     /// <param name="service">An IPv4 service.</param>
     /// <param name="list">Receives the destinations.</param>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
@@ -40,7 +40,7 @@ internal sealed class IpvsOptionSocket : IDisposable
         Span<Entry> entries = ReadEntries(service);
         while (!entries.IsEmpty && entries[^1].Address != 0)
         {
-            // The buffer is full, so there can be more destinations.
+            // The buffer is full, so there may be more destinations.
             _buffer = new byte[SizeFor(2 * entries.Length)];
             entries = ReadEntries(service);
         }
@@ -72,7 +72,7 @@ internal sealed class IpvsOptionSocket : IDisposable
 
     private static int SizeFor(int entries) => Unsafe.SizeOf<Request>() + (entries * Unsafe.SizeOf<Entry>());
 
-    // The kernel does not return the number of entries. So the buffer must contain only zeros before the call.
+    // The kernel doesn't report how many entries it wrote, so the buffer must be zeroed before the call.
     private Span<Entry> ReadEntries(IpvsServiceKey service)
     {
         Span<byte> entries = _buffer.AsSpan(Unsafe.SizeOf<Request>());

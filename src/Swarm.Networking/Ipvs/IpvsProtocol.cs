@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Ipvs;
 
-/// <summary>The protocol of a service. The value is the protocol number in the IP header.</summary>
+/// <summary>A service's transport protocol. The values are IP protocol numbers.</summary>
 public enum IpvsProtocol : ushort
 {
-    /// <summary>All protocols, for services by firewall mark.</summary>
+    /// <summary>Any protocol. Used by firewall-mark services.</summary>
     Any = 0,
 
     /// <summary>TCP.</summary>

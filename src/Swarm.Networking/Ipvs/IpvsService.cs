@@ -6,29 +6,29 @@ namespace Swarm.Networking.Ipvs;
 public sealed record IpvsService(IpvsServiceKey Key)
 {
     /// <summary>
-    /// The algorithm that selects a destination. Default: <c>rr</c> (round robin). Others are <c>wrr</c>, <c>lc</c>, <c>wlc</c>,
-    /// <c>lblc</c>, <c>lblcr</c>, <c>dh</c>, <c>sh</c>, <c>sed</c>, <c>nq</c>, <c>fo</c>, <c>ovf</c>, <c>mh</c> and <c>twos</c>. Each of
-    /// them needs a kernel module.
+    /// Gets the scheduling algorithm: <c>rr</c> (round robin, the default), <c>wrr</c>, <c>lc</c>, <c>wlc</c>, <c>lblc</c>, <c>lblcr</c>,
+    /// <c>dh</c>, <c>sh</c>, <c>sed</c>, <c>nq</c>, <c>fo</c>, <c>ovf</c>, <c>mh</c> or <c>twos</c>. Each requires its kernel module.
     /// </summary>
     public string Scheduler { get; init; } = "rr";
 
-    /// <summary>The flags. Default: none.</summary>
+    /// <summary>Gets the service flags. None are set by default.</summary>
     public IpvsServiceOptions Options { get; init; }
 
     /// <summary>
-    /// How long a client stays with the same destination after its last connection, in whole seconds. Default: 0, which disables
+    /// Gets how long a client stays pinned to a destination after its last connection, in whole seconds. The default is 0, which disables
     /// persistence.
     /// </summary>
     public TimeSpan Persistence { get; init; }
 
     /// <summary>
-    /// The number of leading address bits that identify a client for persistence. Clients with the same bits get the same destination.
-    /// Default: null, which means the complete address.
+    /// Gets the prefix length used to group clients for persistence. Clients in the same prefix share a destination. The default is null,
+    /// which uses the full address.
     /// </summary>
     public int? PersistencePrefix { get; init; }
 
     /// <summary>
-    /// The module that identifies clients for persistence by something other than their address, for example <c>sip</c>. Default: "".
+    /// Gets the persistence engine, such as <c>sip</c>, that identifies clients by something other than their address. The default is
+    /// empty.
     /// </summary>
     public string PersistenceEngine { get; init; } = "";
 }

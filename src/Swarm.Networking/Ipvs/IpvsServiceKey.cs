@@ -4,7 +4,7 @@ using System.Net.Sockets;
 
 namespace Swarm.Networking.Ipvs;
 
-/// <summary>Identifies a virtual service: by protocol, address and port, or by the firewall mark of its packets.</summary>
+/// <summary>Identifies a virtual service either by protocol, address and port or by firewall mark.</summary>
 public readonly record struct IpvsServiceKey
 {
     private IpvsServiceKey(AddressFamily family, uint mark, IpvsProtocol protocol, IPAddress? address, ushort port)
@@ -19,21 +19,21 @@ public readonly record struct IpvsServiceKey
     /// <summary>The address family: InterNetwork or InterNetworkV6.</summary>
     public AddressFamily Family { get; }
 
-    /// <summary>The firewall mark. 0 for a service by address.</summary>
+    /// <summary>Gets the firewall mark, or 0 for an address-based service.</summary>
     public uint Mark { get; }
 
-    /// <summary>The protocol. <see cref="IpvsProtocol.Any"/> for a service by mark.</summary>
+    /// <summary>Gets the protocol, or <see cref="IpvsProtocol.Any"/> for a firewall-mark service.</summary>
     public IpvsProtocol Protocol { get; }
 
-    /// <summary>The virtual address. Null for a service by mark.</summary>
+    /// <summary>Gets the virtual address, or null for a firewall-mark service.</summary>
     public IPAddress? Address { get; }
 
-    /// <summary>The port. 0 for a persistent service on all ports, and for a service by mark.</summary>
+    /// <summary>Gets the port, or 0 for a firewall-mark service or a persistent service on all ports.</summary>
     public ushort Port { get; }
 
-    /// <summary>Creates the key of a service by address.</summary>
+    /// <summary>Creates a key for an address-based service.</summary>
     /// <param name="address">The virtual address, IPv4 or IPv6.</param>
-    /// <param name="port">The port. 0 for all ports. This needs persistence.</param>
+    /// <param name="port">The port, or 0 for all ports (persistent services only).</param>
     public static IpvsServiceKey ByAddress(IpvsProtocol protocol, IPAddress address, ushort port)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -43,9 +43,9 @@ public readonly record struct IpvsServiceKey
     }
 
     /// <summary>
-    /// Creates the key of a service by firewall mark. It receives all packets with this mark, for all addresses, protocols and ports.
+    /// Creates a key for a service that receives all packets with the given firewall mark, regardless of address, protocol or port.
     /// </summary>
-    /// <param name="mark">The mark. Cannot be 0.</param>
+    /// <param name="mark">The firewall mark, which must be nonzero.</param>
     /// <param name="family">InterNetwork or InterNetworkV6.</param>
     public static IpvsServiceKey ByMark(uint mark, AddressFamily family = AddressFamily.InterNetwork)
     {

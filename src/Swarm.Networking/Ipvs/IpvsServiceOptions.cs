@@ -11,14 +11,12 @@ public enum IpvsServiceOptions : uint
     /// <summary>Selects a destination for each UDP packet instead of each connection.</summary>
     OnePacket = 0x4,
 
-    /// <summary>The first flag of the scheduler. <c>sh</c>: selects another destination if the first one is not available.</summary>
+    /// <summary>Scheduler-specific flag 1. With <c>sh</c>, falls back to another destination if the selected one is unavailable.</summary>
     Scheduler1 = 0x8,
 
-    /// <summary>
-    /// The second flag of the scheduler. <c>sh</c> and <c>mh</c>: also use the port of the client to select a destination.
-    /// </summary>
+    /// <summary>Scheduler-specific flag 2. With <c>sh</c> and <c>mh</c>, includes the client port in the hash.</summary>
     Scheduler2 = 0x10,
 
-    /// <summary>The third flag of the scheduler.</summary>
+    /// <summary>Scheduler-specific flag 3.</summary>
     Scheduler3 = 0x20,
 }

@@ -8,7 +8,7 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Ipvs;
 
-/// <summary>Constants and structures of the generic netlink family IPVS, from <c>linux/ip_vs.h</c>.</summary>
+/// <summary>Constants and structures for the IPVS generic netlink family, from <c>linux/ip_vs.h</c>.</summary>
 internal static class IpvsWire
 {
     internal const string Family = "IPVS";
@@ -108,9 +108,7 @@ internal static class IpvsWire
         batch.EndNest(nest);
     }
 
-    /// <summary>
-    /// Adds a destination. If <paramref name="includeSettings"/> is false, adds only the properties that identify the destination.
-    /// </summary>
+    /// <summary>Writes a destination, or only its identifying attributes if <paramref name="includeSettings"/> is false.</summary>
     internal static void Put(NetlinkBatch batch, IpvsDestination destination, bool includeSettings)
     {
         int nest = batch.BeginNest((ushort)Top.Destination);
@@ -147,7 +145,7 @@ internal static class IpvsWire
 
     /// <summary>Reads a destination. Returns null if the message contains none.</summary>
     /// <param name="family">
-    /// The address family of the service. Kernels before 3.18 do not send the address family of the destination.
+    /// The service's address family, used as a fallback because kernels before 3.18 don't report the destination's.
     /// </param>
     internal static IpvsDestinationStatus? ReadDestination(in NetlinkMessage message, AddressFamily family)
     {
@@ -319,7 +317,7 @@ internal static class IpvsWire
             };
     }
 
-    // The attribute types of the counters start at 1 and have the same order as the fields of IpvsStatistics.
+    // Counter attribute types start at 1 and follow the field order of IpvsStatistics.
     private static IpvsStatistics ReadStatistics(NetlinkAttributes attributes)
     {
         var statistics = new IpvsStatistics();
@@ -364,7 +362,7 @@ internal static class IpvsWire
             _ => null,
         };
 
-    // For IPv4, the kernel uses a mask in network byte order. For IPv6, it uses the number of bits.
+    // The kernel expects a netmask in network byte order for IPv4, but a prefix length for IPv6.
     private static uint Netmask(IpvsService service)
     {
         if (service.Key.Family == AddressFamily.InterNetworkV6)
@@ -379,7 +377,7 @@ internal static class IpvsWire
 
     private static ushort FamilyOf(AddressFamily family) => family == AddressFamily.InterNetworkV6 ? FamilyV6 : FamilyV4;
 
-    // Uses the same string for equal names, because thousands of services use only a few schedulers.
+    // Reuse interned strings, since thousands of services share a handful of scheduler names.
     private static string Intern(string scheduler) => string.IsInterned(scheduler) ?? scheduler;
 
     private readonly record struct FlagsAndMask(uint Flags, uint Mask);

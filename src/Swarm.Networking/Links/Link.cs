@@ -7,30 +7,30 @@ using Swarm.Networking.Links;
 namespace Swarm.Networking.Internal;
 
 /// <summary>A network link (interface) and its current state.</summary>
-/// <param name="Index">The index in its network namespace.</param>
-/// <param name="Name">The name in its network namespace.</param>
-/// <param name="Kind">The type, for example <c>veth</c>, <c>bridge</c> or <c>vxlan</c>. "" for hardware and the loopback link.</param>
-/// <param name="IsUp">Whether the link is enabled.</param>
-/// <param name="Mtu">The largest packet in bytes.</param>
-/// <param name="Address">The link address (MAC address). Null if the link has none.</param>
-/// <param name="Master">The index of the bridge if the link is a port of a bridge. Otherwise 0.</param>
+/// <param name="Index">The interface index within its network namespace.</param>
+/// <param name="Name">The interface name within its network namespace.</param>
+/// <param name="Kind">
+/// The link type, such as <c>veth</c>, <c>bridge</c> or <c>vxlan</c>, or an empty string for physical and loopback interfaces.
+/// </param>
+/// <param name="IsUp">Whether the link is administratively up.</param>
+/// <param name="Mtu">The MTU in bytes.</param>
+/// <param name="Address">The MAC address, or null if the link has none.</param>
+/// <param name="Master">The index of the bridge that the link is attached to, or 0 if none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mtu, PhysicalAddress? Address, int Master)
 {
     /// <summary>The group number. 0 is the default group.</summary>
     internal int Group { get; init; }
 
-    /// <summary>The settings of a VXLAN link. Null for other links.</summary>
+    /// <summary>The VXLAN settings, or null for other link types.</summary>
     internal VxlanLink? Tunnel { get; init; }
 }
 
-/// <summary>A permanent neighbour entry: it assigns a link address to an IP address.</summary>
+/// <summary>A permanent neighbor entry that maps an IP address to a MAC address.</summary>
 internal readonly record struct Neighbour(int Link, IPAddress Address, PhysicalAddress LinkAddress);
 
-/// <summary>
-/// A permanent forwarding entry of a VXLAN link (<c>bridge fdb</c>): it assigns a link address to a host at the other end of the tunnel.
-/// </summary>
+/// <summary>A permanent VXLAN forwarding entry (<c>bridge fdb</c>) that maps a MAC address to a remote tunnel endpoint.</summary>
 /// <param name="Link">The index of the VXLAN link.</param>
-/// <param name="LinkAddress">The link address (MAC address).</param>
-/// <param name="Remote">The IP address of the host.</param>
+/// <param name="LinkAddress">The MAC address.</param>
+/// <param name="Remote">The remote host's IP address.</param>
 internal readonly record struct FdbEntry(int Link, PhysicalAddress LinkAddress, IPAddress Remote);

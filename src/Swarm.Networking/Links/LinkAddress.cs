@@ -6,9 +6,9 @@ using Swarm.Networking.Links;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>An IP address of a link.</summary>
+/// <summary>An IP address assigned to a link.</summary>
 /// <param name="Link">The index of the link.</param>
 /// <param name="Address">The address.</param>
-/// <param name="PrefixLength">The number of leading bits that belong to the network.</param>
+/// <param name="PrefixLength">The network prefix length in bits.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LinkAddress(int Link, IPAddress Address, int PrefixLength);

@@ -8,8 +8,8 @@ using static Swarm.Networking.Links.LinkWire;
 namespace Swarm.Networking.Links;
 
 /// <summary>
-/// Changes of links, addresses, routes and neighbours. <see cref="LinkClient.Apply(LinkBatch)"/> sends them together. A batch is not a
-/// transaction: the kernel processes the changes in order, and continues after a rejected change. Not thread-safe.
+/// A set of link, address, route and neighbor changes that <see cref="LinkClient.Apply(LinkBatch)"/> sends together. Batches are not
+/// transactional: the kernel applies changes in order and continues past failures. Not thread-safe.
 /// </summary>
 internal sealed class LinkBatch
 {
@@ -22,17 +22,17 @@ internal sealed class LinkBatch
 
     internal NetlinkBatch Messages { get; } = new();
 
-    /// <summary>Removes all changes, so that the batch can be used again.</summary>
+    /// <summary>Clears the batch for reuse.</summary>
     public void Clear()
     {
         Messages.Clear();
         _changes.Clear();
     }
 
-    /// <summary>Creates a link. Links are down unless <paramref name="settings"/> enable them.</summary>
+    /// <summary>Creates a link, which is initially down unless <paramref name="settings"/> brings it up.</summary>
     /// <param name="name">The name, up to 15 bytes. If a link with this name exists, the change fails (errno 17).</param>
-    /// <param name="kind">The type of the link.</param>
-    /// <param name="settings">Further settings. Default: none.</param>
+    /// <param name="kind">The link type.</param>
+    /// <param name="settings">Optional link settings.</param>
     public LinkBatch AddLink(string name, LinkKind kind, LinkSettings? settings = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -45,7 +45,7 @@ internal sealed class LinkBatch
     }
 
     /// <summary>Changes the settings of a link.</summary>
-    /// <param name="link">The index. If the link does not exist, the change fails (errno 19).</param>
+    /// <param name="link">The link index. Fails with errno 19 if the link does not exist.</param>
     /// <param name="settings">The new settings.</param>
     public LinkBatch SetLink(int link, LinkSettings settings)
     {
@@ -60,15 +60,15 @@ internal sealed class LinkBatch
         return this;
     }
 
-    /// <summary>Removes a link. If it is one end of a pair, the other end is also removed.</summary>
-    /// <param name="link">The index. If the link does not exist, the change fails (errno 19).</param>
+    /// <summary>Removes a link. Removing either end of a veth pair removes both.</summary>
+    /// <param name="link">The link index. Fails with errno 19 if the link does not exist.</param>
     public LinkBatch RemoveLink(int link)
     {
         Begin(Message.DeleteLink, NetlinkFlags.None, "remove the link", link).Header(new LinkHeader { Index = link }).End();
         return this;
     }
 
-    /// <summary>Adds an address to a link. The address works immediately, because the kernel does not check for duplicates.</summary>
+    /// <summary>Adds an address to a link, skipping duplicate address detection so that it is usable immediately.</summary>
     /// <param name="address">The address. If the link already has it, the change fails (errno 17).</param>
     public LinkBatch AddAddress(LinkAddress address) => PutAddress(Message.NewAddress, New, "add the address", address);
 
@@ -85,25 +85,25 @@ internal sealed class LinkBatch
     /// <param name="route">The route. If it does not exist, the change fails (errno 3).</param>
     public LinkBatch RemoveRoute(Route route) => PutRoute(Message.DeleteRoute, NetlinkFlags.None, "remove the route", route);
 
-    /// <summary>Sets the link address of an IP address permanently. Replaces an existing entry.</summary>
+    /// <summary>Adds or replaces a permanent neighbor entry.</summary>
     public LinkBatch SetNeighbour(Neighbour neighbour) => PutNeighbour(Message.NewNeighbour, Put, "set the neighbour", neighbour);
 
-    /// <summary>Removes the entry with the link address of an IP address.</summary>
+    /// <summary>Removes a neighbor entry.</summary>
     /// <param name="neighbour">The entry. If it does not exist, the change fails (errno 2).</param>
     public LinkBatch RemoveNeighbour(Neighbour neighbour) =>
         PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbour", neighbour);
 
-    /// <summary>Sets the host that a VXLAN link sends frames for a link address to. Replaces an existing entry.</summary>
+    /// <summary>Adds or replaces a VXLAN forwarding entry, which maps a MAC address to a remote host.</summary>
     public LinkBatch SetFdbEntry(FdbEntry entry) => PutFdbEntry(Message.NewNeighbour, Put, "set the forwarding entry", entry);
 
-    /// <summary>Removes a forwarding entry of a VXLAN link.</summary>
+    /// <summary>Removes a VXLAN forwarding entry.</summary>
     /// <param name="entry">The entry. If it does not exist, the change fails (errno 2).</param>
     public LinkBatch RemoveFdbEntry(FdbEntry entry) =>
         PutFdbEntry(Message.DeleteNeighbour, NetlinkFlags.None, "remove the forwarding entry", entry);
 
-    /// <summary>Describes a change for an error message that starts with "cannot".</summary>
-    /// <param name="index">The position of the change in this batch, from 0.</param>
-    /// <returns>The operation and the object that it changes.</returns>
+    /// <summary>Describes a change for use in a "cannot ..." error message.</summary>
+    /// <param name="index">The zero-based index of the change.</param>
+    /// <returns>The operation and its target.</returns>
     public (string Operation, string Target) Describe(int index) => (_changes[index].Operation, _changes[index].Target.ToString() ?? "");
 
     private static LinkHeader HeaderOf(int link, LinkSettings? settings) =>
@@ -210,29 +210,30 @@ internal sealed class LinkBatch
     }
 }
 
-/// <summary>Settings of a link. Settings that are null do not change.</summary>
+/// <summary>Link settings to apply. Null properties are left unchanged.</summary>
 internal sealed record LinkSettings
 {
-    /// <summary>Whether the link is enabled and transports packets.</summary>
+    /// <summary>Whether the link is administratively up.</summary>
     public bool? IsUp { get; init; }
 
     /// <summary>The name, up to 15 bytes. Older kernels cannot rename a link while it is up.</summary>
     public string? Name { get; init; }
 
-    /// <summary>The largest packet, in bytes.</summary>
+    /// <summary>The MTU in bytes.</summary>
     public int? Mtu { get; init; }
 
-    /// <summary>The link address (MAC address), 6 bytes.</summary>
+    /// <summary>The 6-byte MAC address.</summary>
     public PhysicalAddress? Address { get; init; }
 
-    /// <summary>The index of the bridge that gets this link as a port. 0 removes the link from its bridge.</summary>
+    /// <summary>The index of the bridge to attach the link to, or 0 to detach it.</summary>
     public int? Master { get; init; }
 
-    /// <summary>A number that marks links with the same owner or purpose. 0 is the default group.</summary>
+    /// <summary>The link group, used to tag links by owner or purpose. The default group is 0.</summary>
     public int? Group { get; init; }
 
     /// <summary>
-    /// The network namespace to which the link moves. Its index can change there. Do not dispose this object before the batch was applied.
+    /// The network namespace to move the link to, which may change its index. Do not dispose the namespace until the batch has been
+    /// applied.
     /// </summary>
     public NetworkNamespace? Namespace { get; init; }
 }

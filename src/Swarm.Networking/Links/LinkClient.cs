@@ -6,9 +6,9 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Internal;
 
 /// <summary>
-/// Reads and changes links, addresses, routes and neighbours in one network namespace. This is what the tools <c>ip</c> and <c>bridge</c>
-/// do, but without a new process for each change. The client uses the network namespace of the thread that creates it (see
-/// <see cref="NetworkNamespace.Run{T}"/>). Changes need CAP_NET_ADMIN in this namespace. Thread-safe.
+/// Manages links, addresses, routes and neighbors, like <c>ip</c> and <c>bridge</c> but without spawning a process per change. The client
+/// is bound to the creating thread's network namespace (see <see cref="NetworkNamespace.Run{T}"/>) and requires CAP_NET_ADMIN there to make
+/// changes. This type is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LinkClient : IDisposable
@@ -18,10 +18,10 @@ public sealed class LinkClient : IDisposable
     private readonly NetlinkBatch _request = new();
     private readonly LinkBatch _single = new();
 
-    /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
-    /// <param name="batch">The changes. The batch can be used again.</param>
-    /// <param name="failures">Receives the rejected changes, in order. <see cref="LinkBatch.Describe"/> describes them.</param>
-    /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
+    /// <summary>Applies a batch, continuing past any changes that the kernel rejects.</summary>
+    /// <param name="batch">The batch to apply, which can be reused afterward.</param>
+    /// <param name="failures">Receives the rejected changes, in order. Use <see cref="LinkBatch.Describe"/> to format them.</param>
+    /// <exception cref="NetlinkException">Communication with the kernel failed. The batch may have been partially applied.</exception>
     internal void Apply(LinkBatch batch, ICollection<NetlinkFailure> failures)
     {
         lock (_gate)
@@ -30,9 +30,9 @@ public sealed class LinkClient : IDisposable
         }
     }
 
-    /// <summary>Applies all changes in a batch, also if the kernel rejects some of them.</summary>
-    /// <param name="batch">The changes. The batch can be used again.</param>
-    /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
+    /// <summary>Applies a batch, continuing past any changes that the kernel rejects.</summary>
+    /// <param name="batch">The batch to apply, which can be reused afterward.</param>
+    /// <exception cref="NetlinkException">The kernel rejected one or more changes. Only the first failure is reported.</exception>
     internal void Apply(LinkBatch batch)
     {
         var failures = new List<NetlinkFailure>(0);
@@ -44,8 +44,8 @@ public sealed class LinkClient : IDisposable
     }
 
     /// <summary>Applies a few changes, for example <c>client.Apply(b => b.AddAddress(a).AddRoute(r))</c>.</summary>
-    /// <param name="fill">Adds the changes to a batch. Do not use the batch after this function returns.</param>
-    /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
+    /// <param name="fill">A callback that adds changes to a batch. It must not retain the batch.</param>
+    /// <exception cref="NetlinkException">The kernel rejected one or more changes. Only the first failure is reported.</exception>
     internal void Apply(Func<LinkBatch, LinkBatch> fill)
     {
         lock (_gate)
@@ -63,8 +63,8 @@ public sealed class LinkClient : IDisposable
             Add(list, LinkWire.ReadLink(message))
         );
 
-    /// <summary>Finds a link by its name.</summary>
-    /// <returns>The link. Null if it does not exist.</returns>
+    /// <summary>Finds a link by name.</summary>
+    /// <returns>The link, or null if it does not exist.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal Link? FindLink(string name) => GetLinks().FirstOrDefault(link => link.Name == name);
 
@@ -76,7 +76,7 @@ public sealed class LinkClient : IDisposable
             Add(list, LinkWire.ReadAddress(message))
         );
 
-    /// <summary>Gets the unicast routes of the main table.</summary>
+    /// <summary>Gets the unicast routes in the main table.</summary>
     /// <returns>The IPv4 and IPv6 routes.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<Route> GetRoutes() =>
@@ -84,8 +84,8 @@ public sealed class LinkClient : IDisposable
             Add(list, LinkWire.ReadRoute(message))
         );
 
-    /// <summary>Gets the permanent neighbour entries, which assign link addresses to IP addresses.</summary>
-    /// <returns>The entries of all links.</returns>
+    /// <summary>Gets the permanent neighbor entries, which map IP addresses to MAC addresses.</summary>
+    /// <returns>The entries for all links.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal IReadOnlyList<Neighbour> GetNeighbours() =>
         List<Neighbour, LinkWire.NeighbourHeader>(
@@ -95,7 +95,7 @@ public sealed class LinkClient : IDisposable
             static (in message, list) => Add(list, LinkWire.ReadNeighbour(message))
         );
 
-    /// <summary>Gets the permanent forwarding entries of VXLAN links.</summary>
+    /// <summary>Gets the permanent VXLAN forwarding entries.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal IReadOnlyList<FdbEntry> GetFdbEntries() =>
         List<FdbEntry, LinkWire.NeighbourHeader>(

@@ -5,15 +5,15 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Links;
 
-/// <summary>The type of a new link, with its settings.</summary>
+/// <summary>A link type and its type-specific settings.</summary>
 internal abstract record LinkKind
 {
     private protected LinkKind(string name) => Name = name;
 
-    /// <summary>The name of this type in the kernel.</summary>
+    /// <summary>The kernel's name for this link type.</summary>
     public string Name { get; }
 
-    /// <summary>Adds the settings of this type to a message.</summary>
+    /// <summary>Writes the type-specific attributes.</summary>
     private protected abstract void PutData(NetlinkBatch batch);
 
     internal void Put(NetlinkBatch batch)
@@ -29,38 +29,35 @@ internal abstract record LinkKind
 }
 
 /// <summary>
-/// A bridge: a switch that connects its ports. A link becomes a port if the bridge is its <see cref="LinkSettings.Master"/>. The bridge
-/// uses the smallest MTU of its ports, unless you set the MTU after you create the bridge.
+/// A bridge (virtual switch). Attach a link by setting its <see cref="LinkSettings.Master"/>. The bridge adopts the smallest MTU among its
+/// ports unless an MTU is set after creation.
 /// </summary>
 internal sealed record BridgeLink() : LinkKind("bridge")
 {
     private const ushort DefaultVlan = 39;
 
-    // Without a default VLAN, the kernel does not create a VLAN entry for each port.
+    // Disable the default VLAN so that the kernel doesn't create a VLAN entry per port.
     private protected override void PutData(NetlinkBatch batch) => batch.Put(DefaultVlan, (ushort)0);
 }
 
-/// <summary>
-/// A pair of links. Packets that enter one end leave at the other end. The two ends are often in different network namespaces.
-/// </summary>
+/// <summary>A veth pair, typically spanning two network namespaces. Packets sent into one end come out of the other.</summary>
 /// <param name="PeerName">The name of the other end.</param>
 internal sealed record VethLink(string PeerName) : LinkKind("veth")
 {
     private const ushort Peer = 1;
 
     /// <summary>
-    /// The network namespace of the other end. Default: null, which means the same namespace. Do not dispose this object before the batch
-    /// was applied.
+    /// The peer's network namespace, or null (the default) for the same one. Do not dispose it until the batch has been applied.
     /// </summary>
     public NetworkNamespace? PeerNamespace { get; init; }
 
-    /// <summary>The group of the other end, as in <see cref="LinkSettings.Group"/>. Default: 0.</summary>
+    /// <summary>The peer's <see cref="LinkSettings.Group"/>. The default is 0.</summary>
     public int PeerGroup { get; init; }
 
-    /// <summary>The largest packet of the other end in bytes. Default: 0, which means the default of the kernel: 1,500.</summary>
+    /// <summary>The peer's MTU in bytes, or 0 to use the kernel default of 1,500.</summary>
     public int PeerMtu { get; init; }
 
-    /// <summary>The link address of the other end. Default: null, which means a random address.</summary>
+    /// <summary>The peer's MAC address, or null (the default) for a random one.</summary>
     public PhysicalAddress? PeerAddress { get; init; }
 
     private protected override void PutData(NetlinkBatch batch)
@@ -92,12 +89,12 @@ internal sealed record VethLink(string PeerName) : LinkKind("veth")
 }
 
 /// <summary>
-/// A tunnel that transports Ethernet frames in UDP packets (VXLAN, RFC 7348). It does not learn addresses and does not broadcast. Use
-/// <see cref="LinkBatch.SetFdbEntry"/> to set the host for each link address. Use <see cref="LinkBatch.SetNeighbour"/> to set the link
-/// address for each IP address. The tunnel then responds to address requests itself.
+/// A VXLAN tunnel (RFC 7348), which carries Ethernet frames over UDP, with no address learning or flooding. Map MAC addresses to hosts with
+/// <see cref="LinkBatch.SetFdbEntry"/>, and IP addresses to MAC addresses with <see cref="LinkBatch.SetNeighbour"/>. The tunnel then
+/// answers ARP and neighbor discovery locally.
 /// </summary>
 /// <param name="NetworkId">
-/// The number of the network, 1 to 16,777,215. The namespace in which the links are created can have only one link for each number.
+/// The VXLAN network identifier (VNI), from 1 to 16,777,215. It must be unique in the namespace where the link is created.
 /// </param>
 internal sealed record VxlanLink(uint NetworkId) : LinkKind("vxlan")
 {
@@ -113,16 +110,15 @@ internal sealed record VxlanLink(uint NetworkId) : LinkKind("vxlan")
     /// <summary>The UDP port, which must be the same on all hosts. Default: 4789.</summary>
     public ushort Port { get; init; } = 4789;
 
-    /// <summary>The local address of the tunnel. Default: null, which means that the route selects the address.</summary>
+    /// <summary>The tunnel's source address, or null (the default) to let routing choose it.</summary>
     public IPAddress? LocalAddress { get; init; }
 
     /// <summary>
-    /// The first source port. All packets of one flow have the same source port. Default: 0, which uses the kernel's port range for
-    /// programs.
+    /// The start of the source port range. Each flow keeps one source port. The default is 0, which uses the ephemeral port range.
     /// </summary>
     public ushort FirstSourcePort { get; init; }
 
-    /// <summary>The port after the last source port. Default: 0, for use without <see cref="FirstSourcePort"/>.</summary>
+    /// <summary>The exclusive end of the source port range. Leave it at 0 unless <see cref="FirstSourcePort"/> is set.</summary>
     public ushort EndOfSourcePorts { get; init; }
 
     internal static VxlanLink Read(NetlinkAttributes data)
@@ -136,7 +132,7 @@ internal sealed record VxlanLink(uint NetworkId) : LinkKind("vxlan")
                 Local or Local6 => link with { LocalAddress = LinkWire.AddressOf(attribute) },
                 UdpPort => link with { Port = attribute.BigEndian },
 
-                // The value has two ports of 2 bytes each, in network byte order (struct ifla_vxlan_port_range).
+                // struct ifla_vxlan_port_range: two 16-bit ports in network byte order.
                 PortRange when attribute.Value.Length >= 4 => link with
                 {
                     FirstSourcePort = attribute.BigEndian,

@@ -194,7 +194,7 @@ internal static class LinkWire
             && linkAddress is not null;
     }
 
-    // The kernel sends the type before the data of this type.
+    // Relies on the kernel sending IFLA_INFO_KIND before IFLA_INFO_DATA.
     private static string KindOf(NetlinkAttributes info, out VxlanLink? tunnel)
     {
         string kind = "";

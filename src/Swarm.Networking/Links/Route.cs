@@ -8,7 +8,7 @@ namespace Swarm.Networking.Internal;
 
 /// <summary>A route in the main table.</summary>
 /// <param name="Destination">The destination network. <c>0.0.0.0/0</c> or <c>::/0</c> is the default route.</param>
-/// <param name="Gateway">The next router. Null if the destination is directly connected to the link.</param>
-/// <param name="Link">The index of the link. 0 selects the link of the gateway.</param>
+/// <param name="Gateway">The next hop, or null if the destination is directly connected.</param>
+/// <param name="Link">The outgoing link's index, or 0 to infer it from the gateway.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Route(IPNetwork Destination, IPAddress? Gateway, int Link);

@@ -8,9 +8,9 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking;
 
 /// <summary>
-/// A Linux network namespace, with its own links, addresses, rules and ports. The namespace exists as long as this handle, a process inside
-/// it, or its name exists. Names are files in <c>/run/netns</c>, as in <c>ip netns</c>. To create or enter a namespace, the process needs
-/// CAP_SYS_ADMIN. Thread-safe.
+/// A handle to a Linux network namespace, which isolates links, addresses, rules and ports. A namespace lives as long as it has an open
+/// handle, a process or a name (a file in <c>/run/netns</c>, as with <c>ip netns</c>). Creating or entering one requires CAP_SYS_ADMIN.
+/// This type is thread-safe.
 /// </summary>
 public sealed class NetworkNamespace : IDisposable
 {
@@ -24,22 +24,22 @@ public sealed class NetworkNamespace : IDisposable
 
     private NetworkNamespace(SafeFileHandle handle) => _handle = handle;
 
-    /// <summary>The file descriptor, for messages to the kernel. It is valid until this object is disposed.</summary>
+    /// <summary>The file descriptor to use in netlink messages, valid until this object is disposed.</summary>
     internal int Descriptor => (int)_handle.DangerousGetHandle();
 
-    // The name of the namespace in the kernel, for example net:[4026531840].
+    // The kernel's identifier for the namespace, such as net:[4026531840].
     private string? Inode => new FileInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/self/fd/{Descriptor}")).LinkTarget;
 
     /// <summary>Opens the namespace of the calling thread.</summary>
     /// <exception cref="NetlinkException"><c>/proc</c> is not available.</exception>
     public static NetworkNamespace OpenCurrent() => Open(CurrentThreadPath);
 
-    /// <summary>Opens a namespace by its name.</summary>
+    /// <summary>Opens a namespace by name.</summary>
     /// <param name="name">The name, as in <c>ip netns list</c>.</param>
     /// <exception cref="NetlinkException">There is no namespace with this name.</exception>
     public static NetworkNamespace OpenNamed(string name) => Open(PathOf(name));
 
-    /// <summary>Opens a namespace by its file.</summary>
+    /// <summary>Opens a namespace by path.</summary>
     /// <param name="path">The path, for example <c>/run/docker/netns/1-abc</c>.</param>
     /// <exception cref="NetlinkException">The file does not exist, or permission was denied.</exception>
     public static NetworkNamespace Open(string path)
@@ -49,20 +49,20 @@ public sealed class NetworkNamespace : IDisposable
         return handle.IsInvalid ? throw Failed("open the network namespace", path) : new NetworkNamespace(handle);
     }
 
-    /// <summary>Gets the names of all namespaces.</summary>
+    /// <summary>Lists the named namespaces.</summary>
     /// <returns>The names, as in <c>ip netns list</c>. The order is undefined.</returns>
     public static IReadOnlyList<string> GetNames() =>
         Directory.Exists(Folder) ? [.. Directory.EnumerateFiles(Folder).Select(static f => Path.GetFileName(f))] : [];
 
-    /// <summary>Creates a namespace without a name. It contains only a loopback link, which is down.</summary>
+    /// <summary>Creates an anonymous namespace containing only a loopback link, which is down.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public static NetworkNamespace Create() =>
         NamespaceThread.Run(static () =>
             LibC.unshare(Linux.CLONE_NEWNET) < 0 ? throw Failed("create a network namespace", "") : OpenCurrent()
         );
 
-    /// <summary>Creates a namespace with a name. It exists until <see cref="Delete"/> is called.</summary>
-    /// <param name="name">The name. It must be a valid file name.</param>
+    /// <summary>Creates a named namespace that persists until <see cref="Delete"/> is called.</summary>
+    /// <param name="name">The name, which must be a valid file name.</param>
     /// <exception cref="NetlinkException">The name already exists (errno 17), or the kernel rejected the request.</exception>
     public static NetworkNamespace Create(string name)
     {
@@ -98,8 +98,7 @@ public sealed class NetworkNamespace : IDisposable
     }
 
     /// <summary>
-    /// Deletes the name of a namespace. The namespace itself is deleted as soon as no handle and no process uses it. Does nothing if the
-    /// name does not exist.
+    /// Removes a namespace's name, if it exists. The namespace itself is destroyed once no handle or process refers to it.
     /// </summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public static void Delete(string name)
@@ -117,16 +116,18 @@ public sealed class NetworkNamespace : IDisposable
     }
 
     /// <summary>
-    /// Runs a function inside the namespace. The function gets its own thread, because a thread of the thread pool would stay in the
-    /// namespace. Sockets that the function creates belong to the namespace, but any thread can use them later, also asynchronously.
-    /// Processes that the function starts run in the namespace. A nested call runs on the same thread.
+    /// Runs a function inside the namespace on a dedicated thread, so that no thread pool thread is left there. Sockets and processes that
+    /// it creates belong to the namespace, and the sockets can later be used from any thread, including asynchronously. Nested calls run
+    /// inline.
     /// </summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="work">The function. It must be synchronous, because code after an <c>await</c> runs outside the namespace.
-    /// It must not start tasks or timers, because a new thread of the pool would stay in the namespace.</param>
+    /// <param name="work">
+    /// The function to run. It must be synchronous, because code after an <c>await</c> runs outside the namespace. It must not start tasks
+    /// or timers, because any thread pool thread spawned as a result would inherit the namespace.
+    /// </param>
     /// <returns>The result of the function.</returns>
     /// <exception cref="NetlinkException">
-    /// This process cannot enter the namespace. Exceptions of the function are thrown unchanged.
+    /// This process cannot enter the namespace. Exceptions thrown by the function propagate unchanged.
     /// </exception>
     public T Run<T>(Func<T> work)
     {
@@ -145,7 +146,7 @@ public sealed class NetworkNamespace : IDisposable
             });
     }
 
-    /// <summary>Creates another handle of this namespace.</summary>
+    /// <summary>Opens another handle to this namespace.</summary>
     internal NetworkNamespace Duplicate() => Run(OpenCurrent);
 
     /// <summary>Whether another handle refers to the same namespace.</summary>
@@ -165,7 +166,7 @@ public sealed class NetworkNamespace : IDisposable
         }
     }
 
-    /// <summary>Whether a namespace with this name exists. A file that remained after a crash of the machine does not count.</summary>
+    /// <summary>Checks whether a named namespace exists, ignoring stale files left by a machine crash.</summary>
     internal static bool Exists(string name)
     {
         try
@@ -181,7 +182,7 @@ public sealed class NetworkNamespace : IDisposable
     }
 
     /// <summary>Runs an action inside the namespace, like <see cref="Run{T}(Func{T})"/>.</summary>
-    /// <param name="work">The action. It must be synchronous.</param>
+    /// <param name="work">The action to run, which must be synchronous.</param>
     /// <exception cref="NetlinkException">This process cannot enter the namespace.</exception>
     public void Run(Action work)
     {
@@ -193,10 +194,10 @@ public sealed class NetworkNamespace : IDisposable
         });
     }
 
-    /// <summary>Closes the handle. The namespace continues to exist if something else uses it.</summary>
+    /// <summary>Closes the handle. The namespace remains as long as anything else refers to it.</summary>
     public void Dispose() => _handle.Dispose();
 
-    /// <summary>Gets the file of a namespace with a name.</summary>
+    /// <summary>Gets the path of a named namespace.</summary>
     internal static string PathOf(string name) =>
         name is { Length: > 0 and < 256 } and not ("." or "..") && !name.Contains('/')
             ? Path.Combine(Folder, name)
@@ -205,8 +206,8 @@ public sealed class NetworkNamespace : IDisposable
                 nameof(name)
             );
 
-    // ip netns mounts this folder on itself when it creates its first namespace. If the folder already contained names, the mount would
-    // hide them, and they could not be deleted any more. So the folder is mounted here, in the same way, before the first name is created.
+    // "ip netns" bind-mounts this directory onto itself on first use, which would shadow our existing namespace mounts and make them
+    // impossible to delete. Set up the same mount before creating any.
     private static void ShareFolder()
     {
         // The lock is released when the handle is closed.
@@ -221,7 +222,7 @@ public sealed class NetworkNamespace : IDisposable
             return;
         }
 
-        // Only a mount point can be shared. EINVAL means that the folder is not one yet, so it is first mounted on itself.
+        // Only mount points can be shared. EINVAL means the directory isn't one yet, so bind-mount it onto itself and retry.
         if (
             Marshal.GetLastPInvokeError() != Linux.EINVAL
             || LibC.mount(Folder, Folder, "none", Linux.MS_BIND | Linux.MS_REC, 0) < 0

@@ -5,7 +5,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking.Netlink;
 
 /// <summary>
-/// Finds the message type of a generic netlink family. Each message of such a family starts with a command (<c>linux/genetlink.h</c>).
+/// Resolves generic netlink families to message types, and defines the command header that their messages start with
+/// (<c>linux/genetlink.h</c>).
 /// </summary>
 internal static class GenericNetlink
 {
@@ -14,10 +15,10 @@ internal static class GenericNetlink
     private const ushort FamilyId = 1;
     private const ushort FamilyName = 2;
 
-    /// <summary>Finds a family by its name.</summary>
+    /// <summary>Finds a family by name.</summary>
     /// <param name="socket">A socket for <see cref="NetlinkProtocol.Generic"/>.</param>
     /// <param name="name">The name, for example <c>IPVS</c>.</param>
-    /// <returns>The message type of the family. Null if the kernel does not support the family and cannot load a module for it.</returns>
+    /// <returns>The family's message type, or null if the family is neither built into the kernel nor loadable as a module.</returns>
     /// <exception cref="NetlinkException">Communication with the kernel failed.</exception>
     public static ushort? Find(NetlinkSocket socket, string name)
     {
@@ -47,7 +48,7 @@ internal static class GenericNetlink
         return found[0] == 0 ? null : found[0];
     }
 
-    /// <summary>The header of each message of a family (<c>struct genlmsghdr</c>).</summary>
+    /// <summary>The generic netlink message header (<c>struct genlmsghdr</c>).</summary>
     /// <param name="Number">The command.</param>
     /// <param name="Version">The version of the family's message format.</param>
     [StructLayout(LayoutKind.Sequential, Size = 4)]

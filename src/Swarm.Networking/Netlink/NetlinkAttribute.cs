@@ -6,7 +6,7 @@ using System.Text;
 
 namespace Swarm.Networking.Netlink;
 
-/// <summary>An attribute of a message from the kernel. Reading it does not copy the message.</summary>
+/// <summary>A zero-copy view of a netlink message attribute.</summary>
 internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> value)
 {
     /// <summary>The type, without flags.</summary>
@@ -14,10 +14,10 @@ internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> va
 
     public ReadOnlySpan<byte> Value { get; } = value;
 
-    /// <summary>The attributes inside this attribute.</summary>
+    /// <summary>The nested attributes.</summary>
     public NetlinkAttributes Nested => new(Value);
 
-    /// <summary>The value as text, up to the first zero byte.</summary>
+    /// <summary>The value as a null-terminated string.</summary>
     public string Text => Encoding.UTF8.GetString(Value.IndexOf((byte)0) is >= 0 and int end ? Value[..end] : Value);
 
     /// <summary>The value as a number in network byte order.</summary>
@@ -25,7 +25,7 @@ internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> va
 
     /// <summary>Gets the value as a number or structure.</summary>
     /// <typeparam name="T">byte, ushort, uint, int, ulong, or a structure with the same layout as in C.</typeparam>
-    /// <returns>The value. If the attribute is shorter, the rest is 0. This happens with older kernels, which have fewer fields.</returns>
+    /// <returns>The value, zero-padded if the attribute is too short, as happens when an older kernel sends fewer fields.</returns>
     public T Read<T>()
         where T : unmanaged
     {
@@ -45,11 +45,11 @@ internal ref struct NetlinkAttributes(ReadOnlySpan<byte> bytes)
 
     public NetlinkAttribute Current { get; private set; }
 
-    /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
+    /// <summary>Returns this instance to support <c>foreach</c>.</summary>
     public readonly NetlinkAttributes GetEnumerator() => this;
 
     /// <summary>Moves to the next attribute.</summary>
-    /// <returns>False at the end.</returns>
+    /// <returns>False if there are no more attributes.</returns>
     public bool MoveNext()
     {
         if (_rest.Length < HeaderBytes)

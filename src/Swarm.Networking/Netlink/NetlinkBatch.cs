@@ -7,9 +7,9 @@ using System.Text;
 namespace Swarm.Networking.Netlink;
 
 /// <summary>
-/// Writes messages to the kernel into one buffer. For each message, call <see cref="Begin"/>, add the header of the protocol and the
-/// attributes, then call <see cref="End"/>. Numbers use the byte order of the machine, unless the method name says otherwise. Allocates
-/// memory only if the buffer must grow. Not thread-safe.
+/// Builds netlink requests in a single buffer. For each message, call <see cref="Begin"/>, add the protocol header and attributes, and then
+/// call <see cref="End"/>. Numbers are in host byte order unless the method name says otherwise. Allocates only when the buffer has to
+/// grow. Not thread-safe.
 /// </summary>
 internal sealed class NetlinkBatch
 {
@@ -24,12 +24,12 @@ internal sealed class NetlinkBatch
     /// <summary>The number of messages.</summary>
     public int Count => _starts.Count;
 
-    /// <summary>The length of all messages in bytes.</summary>
+    /// <summary>The total length of the messages in bytes.</summary>
     public int Length => _length;
 
     internal Span<byte> Bytes => _bytes.AsSpan(0, _length);
 
-    /// <summary>Removes all messages and keeps the buffer.</summary>
+    /// <summary>Removes all messages, keeping the buffer for reuse.</summary>
     public void Clear()
     {
         _starts.Clear();
@@ -38,7 +38,7 @@ internal sealed class NetlinkBatch
     }
 
     /// <summary>Starts a message.</summary>
-    /// <param name="type">The message type of the protocol.</param>
+    /// <param name="type">The protocol-specific message type.</param>
     /// <param name="flags">The flags. <see cref="NetlinkFlags.Request"/> is always added.</param>
     /// <exception cref="InvalidOperationException"><see cref="End"/> was not called for the previous message.</exception>
     public NetlinkBatch Begin(ushort type, NetlinkFlags flags = NetlinkFlags.None)
@@ -66,7 +66,7 @@ internal sealed class NetlinkBatch
         return this;
     }
 
-    /// <summary>Adds the header of the protocol.</summary>
+    /// <summary>Adds the protocol-specific header.</summary>
     /// <typeparam name="T">A structure with the same layout as in C.</typeparam>
     public NetlinkBatch Header<T>(in T header)
         where T : unmanaged
@@ -87,18 +87,18 @@ internal sealed class NetlinkBatch
         return this;
     }
 
-    /// <summary>Adds an attribute with a number or structure.</summary>
+    /// <summary>Adds a numeric or struct attribute.</summary>
     /// <typeparam name="T">byte, ushort, uint, int, ulong, or a structure.</typeparam>
     public NetlinkBatch Put<T>(ushort type, T value)
         where T : unmanaged => Put(type, MemoryMarshal.AsBytes(new ReadOnlySpan<T>(in value)));
 
-    /// <summary>Adds an attribute with a port or another number in network byte order.</summary>
+    /// <summary>Adds a 16-bit attribute, such as a port, in network byte order.</summary>
     public NetlinkBatch PutBigEndian(ushort type, ushort value) =>
         Put(type, BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness(value) : value);
 
-    /// <summary>Adds an attribute with text that ends with a zero byte.</summary>
-    /// <param name="value">The text, up to 255 bytes in UTF-8.</param>
-    /// <exception cref="ArgumentException">The text is too long.</exception>
+    /// <summary>Adds a null-terminated string attribute.</summary>
+    /// <param name="value">The string, up to 255 bytes in UTF-8.</param>
+    /// <exception cref="ArgumentException">The string is too long.</exception>
     public NetlinkBatch Put(ushort type, string value)
     {
         Span<byte> bytes = stackalloc byte[256];
@@ -107,8 +107,8 @@ internal sealed class NetlinkBatch
             : throw new ArgumentException($"'{value}' is too long for the kernel: use at most 255 bytes in UTF-8", nameof(value));
     }
 
-    /// <summary>Starts an attribute that contains other attributes.</summary>
-    /// <returns>The position of the attribute, for <see cref="EndNest"/>.</returns>
+    /// <summary>Opens a nested attribute.</summary>
+    /// <returns>The offset to pass to <see cref="EndNest"/>.</returns>
     public int BeginNest(ushort type)
     {
         int start = _length;
@@ -116,16 +116,14 @@ internal sealed class NetlinkBatch
         return start;
     }
 
-    /// <summary>Completes an attribute that contains other attributes.</summary>
+    /// <summary>Closes a nested attribute.</summary>
     public NetlinkBatch EndNest(int start)
     {
         MemoryMarshal.Write(_bytes.AsSpan(start), checked((ushort)(_length - start)));
         return this;
     }
 
-    /// <summary>
-    /// Gets the start of a message in the buffer. If the index is the number of messages, gets the end of the last message.
-    /// </summary>
+    /// <summary>Gets a message's offset in the buffer, or the total length if the index equals the message count.</summary>
     internal int StartOf(int message) => message < _starts.Count ? _starts[message] : _length;
 
     internal void ThrowIfOpen()
@@ -136,7 +134,7 @@ internal sealed class NetlinkBatch
         }
     }
 
-    // Netlink headers and attributes start at a multiple of four bytes.
+    // Netlink headers and attributes are 4-byte aligned.
     private Span<byte> Take(int bytes)
     {
         int all = (bytes + 3) & ~3;

@@ -4,18 +4,16 @@ using System.Runtime.InteropServices;
 namespace Swarm.Networking.Netlink;
 
 /// <summary>
-/// The kernel rejected an operation, or communication with the kernel failed. The message contains the operation, its object and the
-/// reason.
+/// The exception that is thrown when the kernel rejects a request or communication with it fails. The message includes the operation,
+/// target and reason.
 /// </summary>
 public sealed class NetlinkException : IOException
 {
     /// <summary>Creates an exception.</summary>
     /// <param name="errno">The Linux error number, greater than 0.</param>
-    /// <param name="operation">
-    /// The operation that failed, as in a message that starts with "cannot", for example <c>add the IPVS service</c>.
-    /// </param>
-    /// <param name="target">The object of the operation. Default: "".</param>
-    /// <param name="detail">An additional message of the kernel. Default: "".</param>
+    /// <param name="operation">The failed operation, phrased to follow "cannot", for example <c>add the IPVS service</c>.</param>
+    /// <param name="target">The target of the operation, if any.</param>
+    /// <param name="detail">The kernel's extended error message, if any.</param>
     public NetlinkException(int errno, string operation, string target = "", string detail = "")
         : base($"cannot {operation}{(target is { Length: > 0 } ? " " + target : "")}: {Reason(errno, detail)}")
     {
@@ -34,10 +32,10 @@ public sealed class NetlinkException : IOException
     /// <summary>The operation that failed.</summary>
     public string Operation { get; }
 
-    /// <summary>The object of the operation. "" if the operation has no object.</summary>
+    /// <summary>Gets the target of the operation, or an empty string if there is none.</summary>
     public string Target { get; }
 
-    /// <summary>An additional message of the kernel. "" if there is none.</summary>
+    /// <summary>Gets the kernel's extended error message, or an empty string if there is none.</summary>
     public string Detail { get; }
 
     private static string Reason(int errno, string detail) =>

@@ -4,12 +4,12 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Networking.Netlink;
 
-/// <summary>A message from the kernel. It is not copied, so it is valid only until the handler that receives it returns.</summary>
-/// <param name="type">The message type of the protocol.</param>
+/// <summary>A zero-copy view of a message from the kernel, valid only until the handler returns.</summary>
+/// <param name="type">The protocol-specific message type.</param>
 /// <param name="payload">The bytes after the netlink header.</param>
 internal readonly ref struct NetlinkMessage(ushort type, NetlinkFlags flags, ReadOnlySpan<byte> payload)
 {
-    /// <summary>The message type of the protocol.</summary>
+    /// <summary>The protocol-specific message type.</summary>
     public ushort Type { get; } = type;
 
     public NetlinkFlags Flags { get; } = flags;
@@ -17,10 +17,10 @@ internal readonly ref struct NetlinkMessage(ushort type, NetlinkFlags flags, Rea
     /// <summary>The bytes after the netlink header.</summary>
     public ReadOnlySpan<byte> Payload { get; } = payload;
 
-    /// <summary>Reads the header of the protocol.</summary>
+    /// <summary>Reads the protocol-specific header.</summary>
     /// <typeparam name="T">A structure with the same layout as in C.</typeparam>
     /// <param name="attributes">The attributes after the header.</param>
-    /// <returns>The header. All fields are 0 if the message is too short.</returns>
+    /// <returns>The header, or its default value if the message is too short.</returns>
     public T Read<T>(out NetlinkAttributes attributes)
         where T : unmanaged
     {
@@ -30,7 +30,7 @@ internal readonly ref struct NetlinkMessage(ushort type, NetlinkFlags flags, Rea
     }
 }
 
-/// <summary>Flags of a netlink message (<c>linux/netlink.h</c>).</summary>
+/// <summary>Netlink message flags (<c>linux/netlink.h</c>).</summary>
 [Flags]
 internal enum NetlinkFlags : ushort
 {
@@ -40,28 +40,28 @@ internal enum NetlinkFlags : ushort
     /// <summary>The message is a request to the kernel.</summary>
     Request = 0x1,
 
-    /// <summary>The response has more messages.</summary>
+    /// <summary>The message is part of a multipart response.</summary>
     Multi = 0x2,
 
-    /// <summary>Requests a response also after success. The last message of a batch gets this flag automatically.</summary>
+    /// <summary>Requests an acknowledgment even on success. Set automatically on the last message of a batch.</summary>
     Acknowledge = 0x4,
 
-    /// <summary>The objects changed while the kernel listed them, so the list can be incomplete.</summary>
+    /// <summary>The objects changed during the dump, so it may be incomplete.</summary>
     DumpInterrupted = 0x10,
 
-    /// <summary>For requests that read: returns all objects.</summary>
+    /// <summary>In a get request, returns all objects.</summary>
     Dump = 0x300,
 
-    /// <summary>For requests that create an object: replaces an existing object.</summary>
+    /// <summary>In a create request, replaces any existing object.</summary>
     Replace = 0x100,
 
-    /// <summary>For requests that create an object: fails if the object exists.</summary>
+    /// <summary>In a create request, fails if the object already exists.</summary>
     Exclusive = 0x200,
 
-    /// <summary>For requests that create an object: creates the object if it does not exist.</summary>
+    /// <summary>In a create request, creates the object if it does not exist.</summary>
     Create = 0x400,
 
-    /// <summary>For requests that create an object: adds the object to the end of a list.</summary>
+    /// <summary>In a create request, appends the object to its list.</summary>
     Append = 0x800,
 }
 

@@ -7,8 +7,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Networking.Netlink;
 
 /// <summary>
-/// A netlink socket. It uses the network namespace of the thread that creates it (see <see cref="NetworkNamespace"/>). Other threads can
-/// use it later, but only one at a time. The kernel completes each request before the call returns. So all methods are synchronous.
+/// A netlink socket bound to the creating thread's network namespace (see <see cref="NetworkNamespace"/>). It can be used from any thread,
+/// but not concurrently. All methods are synchronous because the kernel handles requests inline.
 /// </summary>
 internal sealed class NetlinkSocket : IDisposable
 {
@@ -22,8 +22,8 @@ internal sealed class NetlinkSocket : IDisposable
     private const ushort HasDetails = 0x200;
     private const ushort DetailText = 1;
 
-    // Up to 64 messages are sent in one call with one acknowledgement. Measured with IPVS, this takes a quarter of the time of 64
-    // acknowledgements. More messages per call are not faster.
+    // Requesting one acknowledgment per 64 messages measured four times faster with IPVS than one per message. Larger batches were no
+    // faster.
     private const int MaxMessagesPerCall = 64;
     private const int MaxBytesPerCall = 32 * 1024;
     private const int BufferBytes = 4 * 1024 * 1024;
@@ -32,8 +32,8 @@ internal sealed class NetlinkSocket : IDisposable
     private uint _sequence;
 
     /// <summary>Opens a socket in the network namespace of the calling thread.</summary>
-    /// <param name="protocol">The part of the kernel.</param>
-    /// <exception cref="NetlinkException">The kernel does not support this protocol, or this process cannot open such sockets.</exception>
+    /// <param name="protocol">The kernel subsystem to talk to.</param>
+    /// <exception cref="NetlinkException">The kernel does not support the protocol, or this process is not allowed to use it.</exception>
     public NetlinkSocket(NetlinkProtocol protocol)
     {
         _socket = LibC.TryCreateSocket(LibC.AF_NETLINK, LibC.SOCK_RAW, (int)protocol);
@@ -44,19 +44,17 @@ internal sealed class NetlinkSocket : IDisposable
             throw new NetlinkException(error, $"open a netlink socket for {protocol}");
         }
 
-        // Errors are ignored. Without permission, the socket keeps its smaller buffers. Older kernels cannot send detailed errors.
+        // Best effort: unprivileged processes keep the default buffer sizes, and older kernels don't support extended errors.
         LibC.setsockopt(_socket, Linux.SOL_SOCKET, Linux.SO_SNDBUFFORCE, BufferBytes, sizeof(int));
         LibC.setsockopt(_socket, Linux.SOL_SOCKET, Linux.SO_RCVBUFFORCE, BufferBytes, sizeof(int));
         LibC.setsockopt(_socket, LevelNetlink, CappedAcknowledgements, 1, sizeof(int));
         LibC.setsockopt(_socket, LevelNetlink, ExtendedAcknowledgements, 1, sizeof(int));
     }
 
-    /// <summary>
-    /// Sends all messages of a batch to the kernel. The kernel processes them in order and continues after a rejected message.
-    /// </summary>
-    /// <param name="batch">The messages. The batch can be used again.</param>
+    /// <summary>Sends a batch to the kernel, which processes the messages in order and continues past failures.</summary>
+    /// <param name="batch">The batch to send, which can be reused afterward.</param>
     /// <param name="failures">Receives the rejected messages, in order.</param>
-    /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which messages were processed.</exception>
+    /// <exception cref="NetlinkException">Communication with the kernel failed. The batch may have been partially processed.</exception>
     public void Execute(NetlinkBatch batch, ICollection<NetlinkFailure> failures)
     {
         batch.ThrowIfOpen();
@@ -68,11 +66,11 @@ internal sealed class NetlinkSocket : IDisposable
         }
     }
 
-    /// <summary>Sends all messages of a batch to the kernel, and throws if one of them was rejected.</summary>
-    /// <param name="batch">The messages. The kernel processes all of them, also after a rejected message.</param>
-    /// <param name="operation">The operation, as in a message that starts with "cannot".</param>
-    /// <param name="target">Gets the object of a message from its position in the batch. Used for the exception.</param>
-    /// <exception cref="NetlinkException">The first message that the kernel rejected.</exception>
+    /// <summary>Sends a batch to the kernel and throws if any message is rejected.</summary>
+    /// <param name="batch">The batch to send. Every message is processed, even after a failure.</param>
+    /// <param name="operation">The operation, phrased to follow "cannot" in an error message.</param>
+    /// <param name="target">Maps a message index to the target to report in the exception.</param>
+    /// <exception cref="NetlinkException">The kernel rejected one or more messages. Only the first failure is reported.</exception>
     public void Execute(NetlinkBatch batch, string operation, Func<int, string>? target = null)
     {
         var failures = new List<NetlinkFailure>(0);
@@ -83,7 +81,7 @@ internal sealed class NetlinkSocket : IDisposable
         }
     }
 
-    /// <summary>Reads a list. If the list changes meanwhile, it is read again. After 20 attempts, the last result is used.</summary>
+    /// <summary>Reads a dump, retrying if it is interrupted by concurrent changes. After 20 attempts, returns the last result.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request, or communication with the kernel failed.</exception>
     public List<T> ReadList<T>(NetlinkBatch request, string operation, NetlinkHandler<List<T>> add)
     {
@@ -98,11 +96,11 @@ internal sealed class NetlinkSocket : IDisposable
     }
 
     /// <summary>Reads one object or a list of objects.</summary>
-    /// <param name="request">One message. Use <see cref="NetlinkFlags.Dump"/> to request a list.</param>
-    /// <param name="operation">The operation, as in a message that starts with "cannot".</param>
+    /// <param name="request">A batch containing a single message. Use <see cref="NetlinkFlags.Dump"/> to request a list.</param>
+    /// <param name="operation">The operation, phrased to follow "cannot" in an error message.</param>
     /// <param name="state">The state for the handler.</param>
-    /// <param name="handler">Processes each message of the response.</param>
-    /// <returns>False if the objects changed while the kernel listed them. The list can be incomplete. Repeat the request.</returns>
+    /// <param name="handler">Called for each message in the response.</param>
+    /// <returns>False if concurrent changes interrupted the dump, in which case it may be incomplete and should be retried.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request, or communication with the kernel failed.</exception>
     public bool Read<TState>(NetlinkBatch request, string operation, TState state, NetlinkHandler<TState> handler)
     {
@@ -114,7 +112,9 @@ internal sealed class NetlinkSocket : IDisposable
         return failures.Count == 0 ? isComplete : throw new NetlinkException(failures[0].Errno, operation, "", failures[0].Detail);
     }
 
-    /// <summary>Converts this socket, so that it can wait for events of the kernel without a thread. Do not use this object afterwards.</summary>
+    /// <summary>
+    /// Transfers the handle to a <c>Socket</c> that can await kernel events asynchronously. Do not use this instance afterward.
+    /// </summary>
     public Socket Detach()
     {
         var handle = new SafeSocketHandle(_socket.DangerousGetHandle(), ownsHandle: true);
@@ -124,7 +124,7 @@ internal sealed class NetlinkSocket : IDisposable
 
     public void Dispose() => _socket.Dispose();
 
-    /// <summary>Parses an error message. Is internal so that tests can pass malformed messages.</summary>
+    /// <summary>Parses an error message. Internal so that tests can pass in malformed input.</summary>
     internal static (int Errno, string Detail) ReadError(ushort flags, ReadOnlySpan<byte> payload)
     {
         int errno = payload.Length >= sizeof(int) ? -MemoryMarshal.Read<int>(payload) : Linux.EBADMSG;
@@ -133,7 +133,7 @@ internal sealed class NetlinkSocket : IDisposable
             return (errno, "");
         }
 
-        // The header of the rejected request follows. The rest of the request also follows, unless the kernel omitted it.
+        // Skip the echoed request, which is only a header if the kernel capped it.
         uint request = (flags & HasCappedRequest) != 0 ? NetlinkBatch.HeaderBytes : MemoryMarshal.Read<uint>(payload[sizeof(int)..]);
         long details = sizeof(int) + (((long)request + 3) & ~3L);
         if (details < payload.Length)
@@ -150,7 +150,7 @@ internal sealed class NetlinkSocket : IDisposable
         return (errno, "");
     }
 
-    // Sends as many messages as one call can contain. Requests an acknowledgement for the last one.
+    // Sends as many messages as fit in one call, requesting an acknowledgment for the last.
     private (int Next, uint Sequence) Send(NetlinkBatch batch, int first)
     {
         int start = batch.StartOf(first);
@@ -204,7 +204,7 @@ internal sealed class NetlinkSocket : IDisposable
             var messages = new NetlinkMessages(_received.AsSpan(0, (int)length));
             while (messages.MoveNext())
             {
-                // Skips messages that belong to an earlier request that failed.
+                // Skip leftover responses to an earlier failed request.
                 uint index = messages.Sequence - sequence;
                 if (index >= (uint)count)
                 {
@@ -242,10 +242,10 @@ internal sealed class NetlinkSocket : IDisposable
     }
 }
 
-/// <summary>The part of the kernel that a netlink socket communicates with (<c>linux/netlink.h</c>).</summary>
+/// <summary>The kernel subsystem that a netlink socket talks to (<c>linux/netlink.h</c>).</summary>
 internal enum NetlinkProtocol
 {
-    /// <summary>Links, addresses, routes, neighbours (rtnetlink).</summary>
+    /// <summary>Links, addresses, routes and neighbors (rtnetlink).</summary>
     Route = 0,
 
     /// <summary>IPsec associations and policies.</summary>
@@ -254,19 +254,19 @@ internal enum NetlinkProtocol
     /// <summary>Netfilter: nftables and connection tracking.</summary>
     Netfilter = 12,
 
-    /// <summary>Families with a name, for example IPVS. See <see cref="GenericNetlink"/>.</summary>
+    /// <summary>Families that are looked up by name, such as IPVS. See <see cref="GenericNetlink"/>.</summary>
     Generic = 16,
 }
 
 /// <summary>Processes one message of a response.</summary>
-/// <param name="message">The message. It is valid until the handler returns.</param>
-/// <param name="state">The state that the caller passed with the request, for example a list for the results.</param>
+/// <param name="message">The message, which is valid only until the handler returns.</param>
+/// <param name="state">Caller-supplied state, such as a list that collects the results.</param>
 internal delegate void NetlinkHandler<in TState>(in NetlinkMessage message, TState state);
 
-/// <summary>A message in a batch that the kernel rejected. The other messages were still processed.</summary>
-/// <param name="Index">The position of the message in the batch, from 0.</param>
+/// <summary>Describes a message that the kernel rejected. The rest of the batch was still processed.</summary>
+/// <param name="Index">The zero-based index of the message in the batch.</param>
 /// <param name="Errno">The Linux error number, greater than 0.</param>
-/// <param name="Detail">An additional message of the kernel. "" if there is none.</param>
+/// <param name="Detail">The kernel's extended error message, or an empty string if there is none.</param>
 internal readonly record struct NetlinkFailure(int Index, int Errno, string Detail)
 {
     public NetlinkException ToException((string Operation, string Target) change) => new(Errno, change.Operation, change.Target, Detail);

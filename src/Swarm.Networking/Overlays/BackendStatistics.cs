@@ -4,8 +4,8 @@ using System.Net;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// The connections of one service task, counted on this host. Includes connections from tasks on this host, and connections through its
-/// published ports.
+/// Connection counts for a service task as seen from this host, covering connections from local tasks and through this host's published
+/// ports.
 /// </summary>
 public sealed record BackendStatistics
 {
@@ -25,8 +25,8 @@ public sealed record BackendStatistics
     public long ActiveConnections { get; init; }
 
     /// <summary>
-    /// Gets the total number of connections. Without IPVS, this includes only connections that the kernel still tracks. For TCP, this is
-    /// the case for a few minutes.
+    /// Gets the total number of connections. Without IPVS, only those still tracked by the kernel are counted; closed TCP connections drop
+    /// out after a few minutes.
     /// </summary>
     public long Connections { get; init; }
 }

@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Overlays;
 
-/// <summary>The part of the kernel that balances connections. The first one has the most features.</summary>
+/// <summary>The kernel facility used for load balancing, listed from most to least capable.</summary>
 public enum BalancerKind
 {
-    /// <summary>IPVS. Supports statistics for each task, draining, and direct replies to clients.</summary>
+    /// <summary>IPVS. Supports per-task statistics, draining and direct server return.</summary>
     Ipvs = 0,
 
-    /// <summary>Rules of nftables. They select tasks in turn according to their weights, or by the client's address.</summary>
+    /// <summary>nftables rules. Tasks are selected by weighted round-robin or by client address.</summary>
     Nftables = 1,
 
-    /// <summary>
-    /// Rules of iptables. They select tasks in turn, or randomly according to their weights. A client does not stay with its task.
-    /// </summary>
+    /// <summary>iptables rules. Tasks are selected by round-robin or weighted random choice. Session affinity is not supported.</summary>
     Iptables = 2,
 }

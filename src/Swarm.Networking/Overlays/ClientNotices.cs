@@ -7,17 +7,19 @@ using Swarm.Networking.State;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>The services that had new connections. It has at most one entry for each service. Thread-safe.</summary>
+/// <summary>Tracks which services have received new connections, keeping at most one entry per service. This type is thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClientNotices
 {
     private readonly Lock _gate = new();
     private Dictionary<string, bool> _services = new(StringComparer.Ordinal);
 
-    /// <summary>Called when a client begins to wait. Must return immediately.</summary>
+    /// <summary>Gets or sets a callback invoked when a client starts waiting for a task. It must not block.</summary>
     public Action OnWaiting { get; set; } = static () => { };
 
-    /// <summary>Whether the host notices all clients. False while the kernel does not report them.</summary>
+    /// <summary>
+    /// Gets or sets whether client detection is working on all networks. The value is false while the kernel is not reporting connections.
+    /// </summary>
     public bool IsComplete { get; set; } = true;
 
     internal void Add(string serviceId, bool isWaiting)
@@ -33,7 +35,10 @@ public sealed class ClientNotices
         }
     }
 
-    /// <summary>Gets the ids of the services that had new connections since the last call, and for each whether a client had to wait.</summary>
+    /// <summary>
+    /// Returns the IDs of services that have received connections since the last call, each with a flag indicating whether a client had to
+    /// wait.
+    /// </summary>
     public Dictionary<string, bool> Take()
     {
         lock (_gate)

@@ -9,22 +9,21 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Configures the kernel for the overlay networks of one host: tunnels to other hosts, links to tasks, virtual addresses, published ports
-/// and DNS names. Compares the desired state with the kernel and changes only the differences. Thread-safe.
+/// Configures a host's overlay networking: tunnels to other hosts, task interfaces, virtual IPs, published ports and DNS. It compares the
+/// desired state with the kernel's and applies only the differences. This type is thread-safe.
 /// </summary>
 /// <remarks>
 /// <para>
-/// Each instance manages the objects of one owner. All their names contain the owner. Objects of other programs do not change. The program
-/// can stop at any time. The next instance continues from the current state of the kernel.
+/// Each instance manages the kernel objects named after one <c>HostNetworks.Owner</c> and leaves all others untouched. The process can exit
+/// at any time, because the next instance resumes from the current kernel state.
 /// </para>
 /// <para>
-/// The host's namespace is the network namespace of the thread that creates the instance. The process needs root, or CAP_NET_ADMIN and
-/// CAP_SYS_ADMIN.
+/// The creating thread's network namespace is treated as the host namespace. Requires root, or CAP_NET_ADMIN and CAP_SYS_ADMIN.
 /// </para>
 /// </remarks>
 public sealed class HostNetworking : IAsyncDisposable
 {
-    // If a link must be created again, its addresses and routes are lost. The next pass finds this difference and adds them.
+    // Reconciling can take several passes: a recreated link loses its addresses and routes, which the next pass restores.
     private const int MaxPasses = 4;
     private readonly Lock _gate = new();
     private readonly HostNetworkingOptions _options;
@@ -43,10 +42,10 @@ public sealed class HostNetworking : IAsyncDisposable
     private HostNetworks? _desired;
     private bool _isDisposed;
 
-    /// <summary>Creates an instance. Does not change the kernel.</summary>
-    /// <param name="options">The options. Default: null, which means the default options.</param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
-    /// <exception cref="NotSupportedException">This machine has no suitable balancer. The message says what to install.</exception>
+    /// <summary>Creates an instance without modifying kernel state.</summary>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
+    /// <exception cref="NotSupportedException">No suitable load balancer is available on this machine.</exception>
     public HostNetworking(HostNetworkingOptions? options = null)
     {
         _options = options ?? new HostNetworkingOptions();
@@ -67,7 +66,8 @@ public sealed class HostNetworking : IAsyncDisposable
         bool ownRulesUseNftables = Capabilities.HasNftables && Balancer != BalancerKind.Iptables;
         IptablesBackend? ownRules = ownRulesUseNftables ? null : Capabilities.Iptables;
 
-        // On the host, iptables is preferred. If other programs drop packets with iptables, only iptables rules can accept them.
+        // Prefer iptables in the host namespace, because only an iptables rule can accept packets that other software's iptables rules
+        // would drop.
         _namespaces = new ManagedNamespaces(hasIpvs, Capabilities.Iptables, ownRules, _options.DrainTime);
         _plan = new OverlayPlan(hasIpvs, _options.IdleTimeout);
         _clientAddressProblem = new(() =>
@@ -86,41 +86,43 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    /// <summary>The networking features of this machine.</summary>
+    /// <summary>Gets the networking features available on this machine.</summary>
     public NetworkingCapabilities Capabilities { get; }
 
     /// <summary>The balancer in use.</summary>
     public BalancerKind Balancer { get; }
 
     /// <summary>
-    /// The reason why this host cannot keep the source addresses of clients. Empty if it can. The first call tests whether the kernel
-    /// accepts the necessary firewall rules.
+    /// Gets the reason this host cannot preserve client source addresses, or an empty string if it can. The first access probes the kernel
+    /// for the required firewall support.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string ClientAddressProblem => _clientAddressProblem.Value;
 
-    /// <summary>The published ports that do not work on this host now. Empty before the first call of <see cref="Apply"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets the ports that currently cannot be published on this host. The list is empty until <see cref="Apply"/> is called.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
 
-    /// <summary>Whether the kernel has rejected the encryption of the tunnels. Encrypted networks then have no tunnels.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether tunnel encryption could not be set up, in which case encrypted networks have no tunnels.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool CannotEncrypt => _encryption.HasFailed;
 
-    /// <summary>The clients of the services with <see cref="OverlayService.IsOnDemand"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the connection activity for services with <see cref="OverlayService.IsOnDemand"/> set.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ClientNotices Clients => _onDemand.Clients;
 
     /// <summary>
-    /// Changes the kernel to match the desired state. The first call reads the complete state of the kernel. Later calls only compare the
-    /// new desired state with the previous one.
+    /// Updates the kernel to match the desired state. The first call reads the full kernel state; later calls compare against the previous
+    /// desired state.
     /// </summary>
     /// <param name="desired">The desired state.</param>
-    /// <returns>The applied changes and the errors.</returns>
+    /// <returns>A report of the changes made and any failures.</returns>
     /// <exception cref="ArgumentException">The desired state is invalid. Nothing was changed.</exception>
     public NetworkingReport Apply(HostNetworks desired)
     {
@@ -135,8 +137,8 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads the kernel and applies the last desired state again. This repairs changes by other programs.</summary>
-    /// <returns>The applied changes and the errors. Empty if <see cref="Apply"/> was not called yet.</returns>
+    /// <summary>Rereads the kernel state and reapplies the last desired state, undoing any external changes.</summary>
+    /// <returns>A report of the changes made and any failures, which is empty if <see cref="Apply"/> has not been called.</returns>
     public NetworkingReport Repair()
     {
         lock (_gate)
@@ -146,9 +148,9 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the changes that <see cref="Apply"/> would make. Reads the kernel, but changes nothing.</summary>
+    /// <summary>Lists the changes that <see cref="Apply"/> would make, without applying them.</summary>
     /// <param name="desired">The desired state.</param>
-    /// <returns>One line of text for each change.</returns>
+    /// <returns>A one-line description of each change.</returns>
     /// <exception cref="ArgumentException">The desired state is invalid.</exception>
     public IReadOnlyList<string> Diff(HostNetworks desired)
     {
@@ -170,9 +172,9 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets all objects of an owner in the namespaces of its networks.</summary>
+    /// <summary>Lists the kernel objects in an owner's overlay network namespaces.</summary>
     /// <param name="owner">The owner, as in <see cref="HostNetworks.Owner"/>.</param>
-    /// <returns>One line of text for each object, with its namespace.</returns>
+    /// <returns>A one-line description of each object, prefixed with its namespace.</returns>
     public IReadOnlyList<string> GetEntries(string owner)
     {
         ArgumentException.ThrowIfNullOrEmpty(owner);
@@ -181,7 +183,7 @@ public sealed class HostNetworking : IAsyncDisposable
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             var lines = new List<string>();
 
-            // With an empty list of desired namespaces, GetObsolete returns all namespaces of the owner.
+            // With nothing to keep, GetObsolete returns all of the owner's namespaces.
             IEnumerable<string> namespaces = ManagedNamespaces.GetObsolete(owner, []).Where(NetworkNamespace.Exists);
             foreach (string name in namespaces.Order(StringComparer.Ordinal))
             {
@@ -195,10 +197,8 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    /// <summary>
-    /// Gets the number of connections of all service tasks, as counted on this host. IPVS updates its counters every two seconds.
-    /// </summary>
-    /// <returns>One result for each address of each task in the last desired state.</returns>
+    /// <summary>Gets per-task connection counts as seen from this host. IPVS updates its counters every two seconds.</summary>
+    /// <returns>One entry per task address in the last desired state.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<BackendStatistics> GetStatistics()
     {
@@ -224,13 +224,13 @@ public sealed class HostNetworking : IAsyncDisposable
     }
 
     /// <summary>
-    /// Counts the open connections that this host has sent to the tasks of services. Reads the tracked connections once for each network in
-    /// which these services have tasks. Changes of the kernel do not wait for this.
+    /// Counts the open connections that this host has routed to the given services' tasks. Reads the connection table once per relevant
+    /// network, without blocking reconciliation.
     /// </summary>
-    /// <param name="ids">The <see cref="OverlayService.Id"/> of the services.</param>
-    /// <returns>The numbers by this id and the name of the backend. Backends without connections are missing.</returns>
-    /// <exception cref="IOException">The kernel rejected the request, or a network was removed meanwhile.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <param name="ids">The <see cref="OverlayService.Id"/> of each service to count.</param>
+    /// <returns>The counts, keyed by service ID and backend name. Backends with no connections are omitted.</returns>
+    /// <exception cref="IOException">The kernel rejected the request, or a network was removed concurrently.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Dictionary<(string Service, string Backend), long> CountConnections(IReadOnlySet<string> ids)
     {
@@ -255,9 +255,9 @@ public sealed class HostNetworking : IAsyncDisposable
         return counts;
     }
 
-    /// <summary>Removes all objects of an owner from the kernel.</summary>
+    /// <summary>Removes all of an owner's kernel objects.</summary>
     /// <param name="desired">The desired state. Its networks are ignored.</param>
-    /// <returns>The applied changes and the errors.</returns>
+    /// <returns>A report of the changes made and any failures.</returns>
     public NetworkingReport Clear(HostNetworks desired)
     {
         ArgumentNullException.ThrowIfNull(desired);
@@ -265,12 +265,12 @@ public sealed class HostNetworking : IAsyncDisposable
     }
 
     /// <summary>
-    /// Repairs changes by other programs and removes drained tasks, until it is cancelled. Uses the desired state of the last call of
+    /// Periodically undoes external changes and removes drained tasks until canceled, using the desired state last passed to
     /// <see cref="Apply"/>.
     /// </summary>
-    /// <param name="onReport">Is called after each check that made changes or had errors.</param>
-    /// <param name="cancellationToken">Stops the operation.</param>
-    /// <returns>A task that ends as cancelled.</returns>
+    /// <param name="onReport">Called after each check that makes changes or encounters errors.</param>
+    /// <param name="cancellationToken">A token that stops the loop.</param>
+    /// <returns>A task that runs until canceled.</returns>
     public async Task RunAsync(Action<NetworkingReport> onReport, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(onReport);
@@ -285,8 +285,10 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    /// <summary>Releases published ports, DNS servers and handles. The kernel keeps its configuration, so connections continue.</summary>
-    /// <returns>A task that completes when everything was released.</returns>
+    /// <summary>
+    /// Releases port reservations, DNS servers and handles. The kernel configuration stays in place, so existing connections keep working.
+    /// </summary>
+    /// <returns>A task that completes when all resources have been released.</returns>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -310,7 +312,7 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    // Until the next start, tasks with a DNS server of another program use that server.
+    // Remove our DNS redirects so that tasks with an external DNS server fall back to it until we restart.
     private void RestoreDnsServers()
     {
         foreach (string task in _dnsServers?.Shared ?? [])
@@ -321,7 +323,7 @@ public sealed class HostNetworking : IAsyncDisposable
             }
             catch (IOException)
             {
-                // The task has ended.
+                // The task has already exited.
             }
         }
     }
@@ -340,7 +342,7 @@ public sealed class HostNetworking : IAsyncDisposable
         };
     }
 
-    // A task that cannot be confined gets no link, so it does not start.
+    // Fail closed: a task that cannot be isolated gets no link, which keeps it from starting.
     private HostNetworks WithoutUnconfined(HostNetworks desired, List<Exception> failures)
     {
         if (!desired.Networks.Any(static n => n.Endpoints.Any(SpoofingRules.AppliesTo)))
@@ -375,7 +377,7 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
-    // Only durations matter here, so the system time must have no effect.
+    // Monotonic, so that wall-clock adjustments don't affect durations.
     private DateTimeOffset Now => DateTimeOffset.UnixEpoch + _options.Time.GetElapsedTime(_started);
 
     private static string Describe(string name, object what) => $"{(name.Length > 0 ? name : "host")}: {what}";
@@ -425,7 +427,7 @@ public sealed class HostNetworking : IAsyncDisposable
         desired = WithoutUnconfined(desired, failures);
         _dnsServers?.Update(desired, _namespaces.Open, failures);
 
-        // Removes old tunnels before their encryption ends, and enables encryption before new tunnels are created.
+        // Order matters: remove old tunnels before disabling their encryption, and enable encryption before creating new ones.
         IEnumerable<string> removed = _namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures);
         changes.AddRange(removed.Select(static r => $"{r}: remove the namespace"));
         HostNetworks safe = _encryption.Apply(desired, readKernel, changes, failures);
@@ -436,8 +438,7 @@ public sealed class HostNetworking : IAsyncDisposable
         HashSet<string> open = [.. plans.Select(static p => p.Namespace)];
         for (int pass = 0; pass < MaxPasses && open.Count > 0; pass++)
         {
-            // Namespaces with changes are checked again in the next pass. A link that was created again has no addresses and routes, and
-            // its other end is also new.
+            // Recheck changed namespaces in the next pass, because recreating a link drops its addresses and routes and replaces its peer.
             var again = new HashSet<string>(StringComparer.Ordinal);
             var rejected = new List<Exception>();
             foreach (NamespacePlan plan in plans.Where(p => open.Contains(p.Namespace)))
@@ -457,7 +458,7 @@ public sealed class HostNetworking : IAsyncDisposable
                 }
             }
 
-            // A later pass can correct an error, so only the errors of the last pass are reported.
+            // Report only the last pass's errors, since earlier ones may have been resolved.
             bool isLastPass = pass == MaxPasses - 1 || again.Count == 0;
             if (isLastPass)
             {
@@ -485,7 +486,8 @@ public sealed class HostNetworking : IAsyncDisposable
     {
         ManagedNamespace managed = _namespaces.GetOrCreate(plan, _desired!.Owner, ref readKernel);
 
-        // If a part is the same array as before, it is not compared. So with thousands of services, only the changed ones are compared.
+        // Skip parts that are the same array instance as last time, so that only changed services are compared, even when there are
+        // thousands.
         HashSet<KernelEntry[]> same = readKernel ? [] : [.. managed.Parts];
         same.IntersectWith(plan.Parts);
         IEnumerable<KernelEntry> desired = plan.Parts.Where(p => !same.Contains(p)).SelectMany(static p => p);
@@ -495,8 +497,8 @@ public sealed class HostNetworking : IAsyncDisposable
         List<KernelChange> steps = managed.Draining.DelayRemovals(KernelDifference.Between(present, desired), now);
         foreach (LinkEntry missing in managed.Kernel.Apply(steps, _namespaces.Open, _namespaces.HostLinks, failures))
         {
-            // The first end of this pair is connected to another namespace, for example to an older one with the same name. It is removed,
-            // so that the next pass creates the pair again.
+            // The veth pair leads to the wrong namespace, such as an older one with the same name. Remove it so that the next pass
+            // recreates it.
             _namespaces.Get(missing.FirstEnd.Namespace)?.Kernel.RemoveLink(missing.FirstEnd.Name);
             again.Add(missing.FirstEnd.Namespace);
             failures.Add(

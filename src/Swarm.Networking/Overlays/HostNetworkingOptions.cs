@@ -7,40 +7,38 @@ namespace Swarm.Networking.Overlays;
 public sealed class HostNetworkingOptions
 {
     /// <summary>
-    /// How long a removed task keeps its open connections: 0 to 1 day. Default: 10 s. During this time, the task gets no new connections.
-    /// The time starts when the weight of the task becomes 0. So if the weight was 0 for longer than this time, the task is removed
-    /// immediately.
+    /// Gets or sets how long a removed task keeps its open connections while receiving no new ones, from 0 to 1 day. The default is 10 s.
+    /// Draining starts when the task's weight reaches 0, so a task that has already drained this long is removed immediately.
     /// </summary>
     public TimeSpan DrainTime { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How often <see cref="HostNetworking.RunAsync"/> checks whether the kernel still has the desired state: 100 ms to 1 day. Default: 5
-    /// s.
+    /// Gets or sets how often <see cref="HostNetworking.RunAsync"/> checks the kernel for drift, from 100 ms to 1 day. The default is 5 s.
     /// </summary>
     public TimeSpan RepairInterval { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long TCP connections without packets continue to work: 1 min to 20 days. Default: 3 hours. Programs that keep idle connections
-    /// usually send a packet every 2 hours. On the host, a longer time for connection tracking does not change.
+    /// Gets or sets the TCP idle timeout, from 1 min to 20 days. The default is 3 hours, longer than the usual 2-hour keepalive interval. A
+    /// longer connection tracking timeout on the host is left as is.
     /// </summary>
     public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromHours(3);
 
-    /// <summary>The balancer. Default: null, which selects the best available balancer.</summary>
+    /// <summary>Gets or sets the load balancer to use. The default is null, which selects the best one available.</summary>
     public BalancerKind? Balancer { get; set; }
 
     /// <summary>
-    /// Options for the DNS servers at 127.0.0.11 in the namespaces of tasks. They know the services and tasks in the networks of their
-    /// task. Default: null, which means no DNS servers. Programs in a task use the server if <c>/etc/resolv.conf</c> contains <c>nameserver
-    /// 127.0.0.11</c>. If a network has tasks with <see cref="OverlayEndpoint.IsExternal"/>, there is also a server on port 53 of its
+    /// Gets or sets the options for the embedded DNS servers, or null (the default) to disable them. Each task gets a server at 127.0.0.11
+    /// that resolves the services and tasks on its networks; to use it, the task's <c>/etc/resolv.conf</c> must contain <c>nameserver
+    /// 127.0.0.11</c>. Networks with <see cref="OverlayEndpoint.IsExternal"/> endpoints also get a server on port 53 of their
     /// <see cref="OverlayNetwork.BalancerAddresses"/>.
     /// </summary>
     public DnsServerOptions? Dns { get; set; }
 
-    /// <summary>The clock. Default: the system clock.</summary>
+    /// <summary>Gets or sets the time provider. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">An option is out of its range. The message contains its name.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {
         Check(DrainTime >= TimeSpan.Zero && DrainTime.TotalDays <= 1, nameof(DrainTime), "must be from 0 to 1 day");

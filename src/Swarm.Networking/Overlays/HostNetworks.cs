@@ -5,39 +5,39 @@ using Swarm.Networking.Ipsec;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// The desired state of one host: its overlay networks and their content. Immutable. To make a change, create a new object and reuse the
-/// unchanged parts. This makes the comparison faster.
+/// The immutable desired state of a host's overlay networks. When creating an updated copy, reuse the unchanged objects to speed up
+/// reconciliation.
 /// </summary>
-/// <param name="Address">The address of this host. Other hosts send tunnel packets to this address.</param>
+/// <param name="Address">The address at which this host receives tunnel traffic.</param>
 /// <param name="Networks">The networks that this host belongs to.</param>
 public sealed record HostNetworks(IPAddress Address, IReadOnlyList<OverlayNetwork> Networks)
 {
     /// <summary>
-    /// The owner of the networks. All names in the kernel contain it. So several programs can work on one host, and each changes only its
-    /// own objects. Use up to 8 lower-case letters and digits, starting with a letter. Default: <c>swarm</c>.
+    /// Gets the owner name embedded in kernel object names, which lets several applications share a host without touching each other's
+    /// objects. Use up to 8 lowercase letters and digits, starting with a letter. The default is <c>swarm</c>.
     /// </summary>
     public string Owner { get; init; } = "swarm";
 
     /// <summary>
-    /// The UDP port of the tunnels, which must be the same on all hosts. Default: 4789. Two owners on one host need different ports.
+    /// Gets the VXLAN UDP port, which must be the same on all hosts. Owners sharing a host need different ports. The default is 4789.
     /// </summary>
     public ushort TunnelPort { get; init; } = 4789;
 
     /// <summary>
-    /// The keys for encrypted networks, which must be the same on all hosts. The first key encrypts. All keys decrypt. To replace a key
-    /// without packet loss, use three steps on all hosts: add the new key at the end, move it to the front, remove the old key.
+    /// Gets the keys for encrypted networks, which must be the same on all hosts. The first is used to encrypt, and any can decrypt. To
+    /// rotate without packet loss, complete each of these steps on all hosts in turn: append the new key, move it to the front, and remove
+    /// the old key.
     /// </summary>
     public IReadOnlyList<VxlanKey> Keys { get; init; } = [];
 
     /// <summary>
-    /// The DNS servers for names that are not in the networks. Default: null, which means <see cref="Dns.DnsServerOptions.Upstreams"/>.
+    /// Gets the upstream DNS servers for external names, or null (the default) to use <see cref="Dns.DnsServerOptions.Upstreams"/>.
     /// </summary>
     public IReadOnlyList<IPEndPoint>? DnsServers { get; init; }
 
     /// <summary>
-    /// The addresses for the links between the host and its networks. Each network uses four addresses. The range must be an IPv4 network
-    /// with a prefix length of 24 or less, and nothing else can use it. Default: 169.254.192.0/20. Two owners on one host need different
-    /// ranges.
+    /// Gets the address range for links between the host and its networks, each of which takes four addresses. It must be an otherwise
+    /// unused IPv4 range of size /24 or larger, and cannot be shared between owners on a host. The default is 169.254.192.0/20.
     /// </summary>
     public IPNetwork Uplinks { get; init; } = IPNetwork.Parse("169.254.192.0/20");
 }

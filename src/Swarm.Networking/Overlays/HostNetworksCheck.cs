@@ -172,7 +172,7 @@ internal static class HostNetworksCheck
             yield return $"{at} a peer at {peer.Host} needs an address.";
         }
 
-        // Link addresses and marks contain only the last 32 bits of an IPv6 address.
+        // MAC addresses and firewall marks use only the last 32 bits of an IPv6 address, so they can collide.
         IReadOnlyList<IPAddress>[] links =
         [
             .. network.Endpoints.Select(static e => e.Addresses),

@@ -12,14 +12,13 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Internal;
 
 /// <summary>
-/// Computes the desired state of the host's namespace: for each connected network, a pair of links and the rules for published ports. Does
-/// no I/O.
+/// Computes the desired state of the host namespace: a veth pair and published port rules for each connected network. Performs no I/O.
 /// </summary>
 /// <param name="desired">The desired state.</param>
 /// <param name="isRestricted">
-/// For IPv4 and IPv6: whether the host forwards only packets of the owner's networks. See <see cref="IpForwardSetting"/>.
+/// Whether forwarding is restricted to the owner's networks, per address family. See <see cref="IpForwardSetting"/>.
 /// </param>
-/// <param name="idleTimeout">How long TCP connections without packets continue to work. The default value means: as configured.</param>
+/// <param name="idleTimeout">The TCP idle timeout, or zero to keep the kernel's setting.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRestricted, TimeSpan idleTimeout)
 {
@@ -37,7 +36,7 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
         [],
     ];
 
-    /// <summary>The entries for the host's namespace, for all networks that were connected.</summary>
+    /// <summary>The host namespace entries for all networks connected so far.</summary>
     internal IEnumerable<KernelEntry> Entries
     {
         get
@@ -47,8 +46,7 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
                 yield return link;
             }
 
-            // All namespaces share one neighbour table in the kernel. With its default size, it is too small for more than a few dozen
-            // tasks (arp(7)).
+            // All namespaces share the kernel's neighbor table, whose default size is only enough for a few dozen tasks (see arp(7)).
             foreach (string family in desired.Networks.Count > 0 ? (string[])["ipv4", "ipv6"] : [])
             {
                 foreach ((int number, int entries) in ((int, int)[])[(1, 8192), (2, 49152), (3, 65536)])
@@ -73,7 +71,7 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
     }
 
     /// <summary>Connects a network to the host, if the network has an uplink or published ports.</summary>
-    /// <returns>The entries for the namespace of the network.</returns>
+    /// <returns>The entries for the network's namespace.</returns>
     internal IEnumerable<KernelEntry> Connect(OverlayNetwork network)
     {
         if (!network.IsLinkedToHost)
@@ -81,7 +79,7 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
             yield break;
         }
 
-        // The name of a link can have up to 15 characters. The owner and the hexadecimal number of the network always fit.
+        // The owner plus the VNI in hex always fits the 15-character limit on link names.
         string name = string.Create(CultureInfo.InvariantCulture, $"{desired.Owner}-{network.Id:x}");
         _links.Add(
             new LinkEntry(name, "veth", UplinkMtu, null, "")
@@ -111,8 +109,8 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
 
     private static IEnumerable<PacketRule> UplinkRules(string link, IPNetwork range)
     {
-        // Clients keep their source address if possible. It is translated if replies would otherwise not come back: for packets from the
-        // host itself, from tasks to ports of their own host, and from tasks to other networks.
+        // Preserve the client's address unless replies could not be routed back. Masquerade only traffic from the host itself, from tasks
+        // to their own host's ports (hairpin), and from tasks to other networks.
         var masquerade = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null)) { Out = link };
         yield return masquerade with
         {
@@ -131,9 +129,7 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
         yield return new PacketRule(PacketHook.Forward, new PacketAction.AcceptForwarded()) { Out = link };
     }
 
-    /// <summary>
-    /// Gets the four addresses of a network. Two of them are used: one for the host, and one for the namespace of the network.
-    /// </summary>
+    /// <summary>Gets a network's four-address uplink subnet, along with the addresses of its host end and its sandbox end.</summary>
     internal (IPNetwork Range, IPAddress Here, IPAddress There) GetUplinkAddresses(OverlayNetwork network, bool isIPv6)
     {
         byte[] first = isIPv6
@@ -147,8 +143,6 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
         return (new IPNetwork(At(0), isIPv6 ? 126 : 30), At(1), At(2));
     }
 
-    /// <summary>
-    /// Gets the position of a network's four addresses in the range. Networks with consecutive numbers have different positions.
-    /// </summary>
+    /// <summary>Gets the index of a network's four-address subnet within the uplink range. Consecutive VNIs get distinct indexes.</summary>
     public static uint GetSlot(OverlayNetwork network, IPNetwork uplinks) => network.Id % (1u << (30 - uplinks.PrefixLength));
 }

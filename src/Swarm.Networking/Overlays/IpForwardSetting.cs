@@ -5,26 +5,25 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Finds out whether this program enabled forwarding on the host. Then the host forwards only packets of the owner's networks, and forwarding
-/// ends with the last network. If forwarding was enabled before, other programs need it, and their packets are not restricted. Not
-/// thread-safe.
+/// Tracks whether we enabled IP forwarding on the host. If so, forwarding is restricted to the owner's networks and disabled when the last
+/// one is removed. If it was already on, other software is assumed to need it and it stays unrestricted. Not thread-safe.
 /// </summary>
 internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
 {
-    // For IPv4 and IPv6. Null: not known yet.
+    // Indexed by family (IPv4, IPv6). Null until determined.
     private readonly bool?[] _isOurs = [null, null];
     private readonly bool[] _wasNeeded = [false, false];
 
-    /// <summary>Gets the path of the setting that enables forwarding.</summary>
+    /// <summary>Gets the sysctl path that controls forwarding.</summary>
     public static string PathOf(bool isIPv6) => isIPv6 ? "net/ipv6/conf/all/forwarding" : "net/ipv4/ip_forward";
 
-    /// <summary>Reads the state of the host, if it is not known yet. Call this before the rules and settings are changed.</summary>
-    /// <returns>For IPv4 and IPv6: whether the host forwards only packets of these networks.</returns>
+    /// <summary>Determines who enabled forwarding, if not yet known. Call this before changing any rules or sysctls.</summary>
+    /// <returns>Whether forwarding should be restricted to these networks, per address family.</returns>
     public (bool IPv4, bool IPv6) Check(HostNetworks desired) => (IsOurs(desired, isIPv6: false), IsOurs(desired, isIPv6: true));
 
     /// <summary>
-    /// Disables forwarding if this program enabled it and no network needs it now. If another program has rules for forwarded packets, it
-    /// started later and needs forwarding, so forwarding stays enabled.
+    /// Disables forwarding if we enabled it and no network still needs it, unless other software has since added forwarding rules and so
+    /// depends on it.
     /// </summary>
     /// <param name="failures">Receives errors.</param>
     /// <returns>The changed settings.</returns>
@@ -72,7 +71,7 @@ internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
         _wasNeeded[isIPv6 ? 1 : 0] = isNeeded;
         if (isOurs is null || (isOurs == false && isFirst))
         {
-            // An earlier run of the program or another owner may have enabled forwarding. Then its rule still exists.
+            // If a previous run or another owner enabled forwarding, its restricting rule will still be there.
             isOurs = IsEnabled(isIPv6) ? HasRule(desired.Owner, isIPv6) : isNeeded;
         }
 
@@ -91,7 +90,7 @@ internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
         }
         catch (IOException)
         {
-            // The tool does not work. The change of the rules reports the error.
+            // The firewall tool is failing. The error will be reported when the rules are applied.
             return false;
         }
     }

@@ -8,7 +8,7 @@ using Swarm.Networking.Links;
 
 namespace Swarm.Networking.Overlays;
 
-/// <summary>The networking features of the kernel and the installed tools.</summary>
+/// <summary>The networking features supported by the kernel and installed tools.</summary>
 public sealed record NetworkingCapabilities
 {
     /// <summary>Gets whether IPVS can be used.</summary>
@@ -17,10 +17,10 @@ public sealed record NetworkingCapabilities
     /// <summary>Gets whether nftables can be used.</summary>
     public bool HasNftables { get; init; }
 
-    /// <summary>Gets the iptables backend. Null if iptables cannot be used.</summary>
+    /// <summary>Gets the iptables backend, or null if iptables is unavailable.</summary>
     public IptablesBackend? Iptables { get; init; }
 
-    /// <summary>The best available balancer. Null if neither nftables nor iptables can be used.</summary>
+    /// <summary>Gets the best available load balancer, or null if neither nftables nor iptables is available.</summary>
     public BalancerKind? Balancer =>
         (Ipvs, HasNftables, Iptables) switch
         {
@@ -31,7 +31,7 @@ public sealed record NetworkingCapabilities
         };
 
     /// <summary>Checks whether a balancer can be used.</summary>
-    /// <returns>False if something is missing.</returns>
+    /// <returns>True if its prerequisites are met; otherwise, false.</returns>
     public bool Has(BalancerKind balancer) =>
         Balancer is not null
         && balancer switch
@@ -41,8 +41,8 @@ public sealed record NetworkingCapabilities
             _ => Iptables is not null,
         };
 
-    /// <summary>Detects the features in the network namespace of the calling thread.</summary>
-    /// <returns>The features.</returns>
+    /// <summary>Detects the features available in the calling thread's network namespace.</summary>
+    /// <returns>The detected capabilities.</returns>
     /// <exception cref="Netlink.NetlinkException"><c>/proc</c> is not available.</exception>
     public static NetworkingCapabilities Probe()
     {

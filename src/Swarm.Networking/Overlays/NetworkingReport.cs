@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Overlays;
 
-/// <summary>The changes that were applied to the kernel, and the errors.</summary>
-/// <param name="Changes">One line of text for each change, with its namespace. Empty if the kernel already had the desired state.</param>
+/// <summary>The outcome of reconciling the kernel with the desired state.</summary>
+/// <param name="Changes">
+/// A one-line description of each change, prefixed with its namespace. The list is empty if the kernel was already up to date.
+/// </param>
 /// <param name="Failures">
-/// The errors. All other changes were applied. <see cref="HostNetworking.Repair"/> tries the failed changes again.
+/// The errors encountered, which don't prevent other changes from being applied. <see cref="HostNetworking.Repair"/> retries the failed
+/// changes.
 /// </param>
 public sealed record NetworkingReport(IReadOnlyList<string> Changes, IReadOnlyList<Exception> Failures)
 {
-    /// <summary>Whether there were no errors, so that the kernel has the desired state.</summary>
+    /// <summary>Gets whether the desired state was reached without errors.</summary>
     public bool IsComplete => Failures.Count == 0;
 
-    /// <summary>The lines of <see cref="Changes"/> that remove an IPVS destination. They can follow later, after its drain time.</summary>
+    /// <summary>
+    /// Gets the entries in <see cref="Changes"/> that remove an IPVS destination. Draining can defer a removal to a later report.
+    /// </summary>
     public IReadOnlyList<string> RemovedDestinations { get; init; } = [];
 }

@@ -7,16 +7,16 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Lets the clients of a service wait while it has no task, and notices these clients. Hosts without such services do nothing for it. Not
-/// thread-safe.
+/// Supports scale-to-zero by detecting connections to on-demand services and stalling them until a task is available. Adds no overhead on
+/// hosts without such services. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// One rule reports the first packet of a connection. While no task gets connections, a second rule drops this packet. The kernel does not
-/// track a connection whose first packet was dropped. So when TCP repeats the packet, it is balanced like any other.
+/// One rule logs the first packet of each connection, and a second drops it while no task is available. The kernel doesn't track a
+/// connection whose first packet was dropped, so the TCP retransmission is load-balanced as a new connection.
 /// </remarks>
-/// <param name="namespaces">The namespaces of the networks.</param>
-/// <param name="backend">The iptables backend for their rules. Null for nftables.</param>
-/// <param name="probe">Replaces the check of the kernel, for tests. Receives the owner of the rules.</param>
+/// <param name="namespaces">The overlay networks' namespaces.</param>
+/// <param name="backend">The iptables backend for their rules, or null to use nftables.</param>
+/// <param name="probe">A test override for the kernel support probe, called with the owner name.</param>
 internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBackend? backend, Action<string>? probe = null) : IDisposable
 {
     private const string Waits = "wait:";
@@ -25,17 +25,17 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
     private bool _isSupported;
     private IOException? _unsupported;
 
-    /// <summary>The clients that were noticed.</summary>
+    /// <summary>The connection activity detected so far.</summary>
     public ClientNotices Clients { get; } = new();
 
-    /// <summary>Computes the rules for the namespace of a network. They must come before the rules that balance. Does no I/O.</summary>
+    /// <summary>Computes the rules for a network's namespace, which must precede the load-balancing rules. Performs no I/O.</summary>
     public static IEnumerable<PacketRule> CreateRules(OverlayNetwork network, AddressFamily family)
     {
         foreach (OverlayService service in network.Services.Where(static s => s.IsOnDemand))
         {
             bool mustWait = SandboxRules.RedirectTo(service, family, 0) is null;
 
-            // Only the first packet of a connection passes this point, so the other packets cost nothing.
+            // Only a connection's first packet hits this hook, so later packets incur no overhead.
             var report = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report((mustWait ? Waits : Uses) + service.Id));
             IEnumerable<PacketRule> entrances =
             [
@@ -51,8 +51,8 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
                 yield return entrance;
                 if (mustWait)
                 {
-                    // IPVS comes after this point. Without IPVS, the rules of a service with tasks also drop here what they have missed. So no
-                    // packet is refused while the rules are replaced.
+                    // This hook runs before IPVS. Without IPVS, services that have tasks also drop unbalanced packets at this hook, so no
+                    // connection is refused while the rules are being swapped.
                     yield return entrance with
                     {
                         Hook = PacketHook.Input,
@@ -65,11 +65,13 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
         }
     }
 
-    /// <summary>Checks that the kernel supports the rules. Otherwise it would reject them together with the rules of all other services.</summary>
+    /// <summary>
+    /// Probes for kernel support up front, because an unsupported rule would cause every other service's rules to be rejected with it.
+    /// </summary>
     /// <param name="desired">The desired state.</param>
-    /// <param name="isRepeated">Whether to try again after an error.</param>
+    /// <param name="isRepeated">Whether to retry a previously failed probe.</param>
     /// <param name="failures">Receives the error.</param>
-    /// <returns>The desired state. After an error, its services let no clients wait.</returns>
+    /// <returns>The desired state, with on-demand behavior disabled if the probe failed.</returns>
     public HostNetworks Check(HostNetworks desired, bool isRepeated, ICollection<Exception> failures)
     {
         if (_isSupported || !desired.Networks.Any(HasServices))
@@ -89,7 +91,7 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
         return desired with { Networks = [.. desired.Networks.Select(static n => n with { Services = [.. n.Services.Select(Simplify)] })] };
     }
 
-    /// <summary>Receives the reports of the rules in the networks that have such services, and in no others.</summary>
+    /// <summary>Starts listening for logged packets on networks with on-demand services, and stops listening on the rest.</summary>
     public void Listen(HostNetworks desired, ICollection<Exception> failures)
     {
         ManagedNamespace[] needed =

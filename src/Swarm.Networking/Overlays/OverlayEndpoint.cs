@@ -7,56 +7,59 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>Connects a task on this host to a network.</summary>
-/// <param name="Name">The name of the task, unique in this network on this host.</param>
+/// <param name="Name">The task name, unique among the network's endpoints on this host.</param>
 /// <param name="Namespace">
-/// The network namespace of the task: a name as in <c>ip netns</c>, or a file such as <c>/proc/4711/ns/net</c>. It can be empty if
+/// The task's network namespace, as an <c>ip netns</c> name or a path such as <c>/proc/4711/ns/net</c>. May be empty if
 /// <see cref="IsExternal"/> is true.
 /// </param>
-/// <param name="Addresses">The addresses of the task: at most one from each range of the network, at least one in total.</param>
+/// <param name="Addresses">The task's addresses: at least one, and at most one per subnet.</param>
 public sealed record OverlayEndpoint(string Name, string Namespace, IReadOnlyList<IPAddress> Addresses)
 {
     /// <summary>
-    /// The name of the link in the namespace of the task. Default: <c>eth0</c>. If <see cref="IsExternal"/> is true, this is the name of
-    /// the link in the namespace of the host, and must be unique there.
+    /// Gets the interface name in the task's namespace. The default is <c>eth0</c>. If <see cref="IsExternal"/> is true, this is the name
+    /// in the host namespace instead, where it must be unique.
     /// </summary>
     public string Interface { get; init; } = "eth0";
 
     /// <summary>
-    /// Whether the task uses this network for all destinations outside its networks. Needs <see cref="OverlayNetwork.HasUplink"/>. Default:
-    /// false.
+    /// Gets whether this network provides the task's default route. Requires <see cref="OverlayNetwork.HasUplink"/>. The default is false.
     /// </summary>
     public bool IsDefaultRoute { get; init; }
 
     /// <summary>
-    /// Whether the task is cut off from the outside. It can answer connections to published ports, but cannot open any through the host or
-    /// on the network that has its default route, and its DNS queries are not forwarded. Together with <see cref="IsDefaultRoute"/>,
-    /// it requires nftables; otherwise the task is not connected, and the report has a failure. Default: false.
+    /// Gets whether the task is isolated from external networks. It can accept connections on published ports, but cannot initiate any
+    /// through the host or on its default-route network, and its DNS queries are not forwarded. Combining this with
+    /// <see cref="IsDefaultRoute"/> requires nftables; without it, the task is left disconnected and a failure is reported. The default is
+    /// false.
     /// </summary>
     public bool IsInternal { get; init; }
 
     /// <summary>
-    /// Whether another program connects the task, for example a container engine. The link is then created in the namespace of the host.
-    /// The other program moves it into the namespace of the task, enables it, and sets its addresses and routes. It must not change the
-    /// <see cref="LinkAddress"/>. Default: false.
+    /// Gets whether an external runtime, such as a container engine, attaches the task. The interface is created in the host namespace, and
+    /// the runtime moves it into the task's namespace, brings it up, and configures its addresses and routes. The runtime must not change
+    /// the <see cref="LinkAddress"/>. The default is false.
     /// </summary>
     /// <remarks>
-    /// If the <see cref="Namespace"/> is known, the virtual addresses for <see cref="OverlayNetwork.IsDirectReturn"/> are added there. Set
-    /// it as soon as the other program has created the namespace. Without <see cref="HasDnsServer"/>, such a task can use the addresses of the
-    /// balancer as DNS servers (<see cref="HostNetworkingOptions.Dns"/>). There it finds the names of all networks in which an external
-    /// endpoint has its <see cref="Name"/>.
+    /// Set <see cref="Namespace"/> as soon as the runtime has created it, so that the virtual IPs for
+    /// <see cref="OverlayNetwork.IsDirectReturn"/> can be added there. Without <see cref="HasDnsServer"/>, the task can use the load
+    /// balancer addresses as DNS servers (see <see cref="HostNetworkingOptions.Dns"/>). These resolve names on every network that has an
+    /// external endpoint with the same <see cref="Name"/>.
     /// </remarks>
     public bool IsExternal { get; init; }
 
     /// <summary>
-    /// Whether an external task also finds the names of its networks at 127.0.0.11, where the other program has its own DNS server. All other
-    /// queries continue to that server. Needs the <see cref="Namespace"/> and <see cref="HostNetworkingOptions.Dns"/>. Default: false.
+    /// Gets whether to intercept queries to the external runtime's DNS server at 127.0.0.11, answering those for the task's networks and
+    /// passing on the rest. Requires <see cref="Namespace"/> and <see cref="HostNetworkingOptions.Dns"/>. The default is false.
     /// </summary>
     public bool HasDnsServer { get; init; }
 
-    /// <summary>The group whose services the task finds first: see <see cref="OverlayService.Group"/>. Default: empty, which means no group.</summary>
+    /// <summary>
+    /// Gets the <see cref="OverlayService.Group"/> whose services take precedence in the task's DNS lookups. The default is empty, meaning
+    /// no group.
+    /// </summary>
     public string Group { get; init; } = "";
 
-    /// <summary>The link address (MAC address) of the task. It follows from the addresses, because all hosts must know it.</summary>
+    /// <summary>Gets the task's MAC address, which is derived from its IP addresses so that every host can compute it.</summary>
     [JsonIgnore]
     public PhysicalAddress LinkAddress => Addresses.Count > 0 ? OverlayPlan.LinkAddressOf(Addresses) : PhysicalAddress.None;
 }

@@ -9,42 +9,40 @@ using Swarm.Networking.Ipsec;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// An overlay network across several hosts, from the view of one host. Its tasks can reach each other and the services of the network on
-/// all hosts.
+/// One host's view of a multi-host overlay network. Tasks on the network can reach each other and its services across hosts.
 /// </summary>
 /// <param name="Name">
-/// The name, which must be the same on all hosts. Allowed are letters, digits, <c>_</c>, <c>.</c> and <c>-</c>. Two networks can have the same
-/// name.
+/// The network name, which must be the same on all hosts but need not be unique. It can contain letters, digits, <c>_</c>, <c>.</c> and
+/// <c>-</c>.
 /// </param>
-/// <param name="Id">The number of the network in the tunnels (VNI), which must be the same on all hosts: 1 to 16,777,215.</param>
-/// <param name="Subnets">The address ranges: one IPv4 range, one IPv6 range, or one of each.</param>
+/// <param name="Id">The VXLAN network identifier (VNI), from 1 to 16,777,215. It must be the same on all hosts.</param>
+/// <param name="Subnets">An IPv4 subnet, an IPv6 subnet, or one of each.</param>
 /// <param name="BalancerAddresses">
-/// The addresses of this host's balancer, one in each range. Balanced connections come from these addresses. Other hosts must have them as
-/// an <see cref="OverlayPeer"/>.
+/// This host's load balancer addresses, one per subnet, used as the source of load-balanced connections. Other hosts must list them as an
+/// <see cref="OverlayPeer"/>.
 /// </param>
 public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwork> Subnets, IReadOnlyList<IPAddress> BalancerAddresses)
 {
     /// <summary>
-    /// The MTU in bytes, 576 to 65,485. IPv6 subnets need at least 1,280. Default: 1,450.
-    /// It must be at least 50 bytes smaller than the MTU between the hosts. Encrypted
-    /// networks automatically use 26 bytes less. Networks between hosts with IPv6 addresses automatically use 20 bytes less.
+    /// Gets the MTU, from 576 to 65,485 bytes and at least 50 below the underlay MTU. The default is 1,450. It is automatically reduced by
+    /// 26 bytes for encryption and 20 for an IPv6 underlay. IPv6 subnets need at least 1,280 after these reductions.
     /// </summary>
     public int Mtu { get; init; } = 1450;
 
     /// <summary>
-    /// Whether traffic to other hosts is encrypted with IPsec and <see cref="HostNetworks.Keys"/>. Incoming packets without encryption are
-    /// dropped. Must be the same on all hosts. Default: false.
+    /// Gets whether traffic between hosts is encrypted with IPsec using <see cref="HostNetworks.Keys"/>. If so, unencrypted inbound packets
+    /// are dropped. Must be the same on all hosts. The default is false.
     /// </summary>
     public bool IsEncrypted { get; init; }
 
     /// <summary>
-    /// Whether tasks reply directly to clients (DSR). This is faster, and tasks see the addresses of clients. But a task that calls its own
-    /// service always reaches itself. Needs IPVS. Without IPVS, addresses are translated. Default: false.
+    /// Gets whether to use direct server return (DSR). DSR is faster and preserves client addresses, but a task that calls its own service
+    /// always reaches itself. Falls back to NAT without IPVS. The default is false.
     /// </summary>
     public bool IsDirectReturn { get; init; }
 
     /// <summary>
-    /// Whether tasks can reach other networks through the host. Default: false. Published ports use the same link, but create it
+    /// Gets whether tasks can reach other networks through the host. The default is false, but publishing a port creates the uplink
     /// automatically.
     /// </summary>
     public bool HasUplink { get; init; }
@@ -59,46 +57,49 @@ public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwor
     public IReadOnlyList<OverlayService> Services { get; init; } = [];
 
     /// <summary>
-    /// Whether the tasks of the network can resolve the names of its services and tasks. Use false for a network that only transports
-    /// connections to published ports. Default: true.
+    /// Gets whether the network's services and tasks can be resolved through DNS. Set this to false for a network that only carries
+    /// published port traffic. The default is true.
     /// </summary>
     public bool HasNames { get; init; } = true;
 
     /// <summary>
-    /// Additional DNS names of tasks and containers in the network, on all hosts. The names of services and of their
-    /// <see cref="OverlayService.Backends"/> are always available. Default: none.
+    /// Gets additional DNS names for tasks and containers on any host. Services and their <see cref="OverlayService.Backends"/> are
+    /// included automatically. The default is empty.
     /// </summary>
     public IReadOnlyList<DnsTask> Names { get; init; } = [];
 
     /// <summary>
-    /// DNS servers outside of the network that some tasks use. The balancer handles DNS queries to them itself, so these tasks also find the
-    /// names of the network. Needs <see cref="HostNetworkingOptions.Dns"/>, and a route to the balancer in the task. Default: none.
+    /// Gets the external DNS servers whose queries the load balancer intercepts, so that tasks configured to use them can still resolve
+    /// this network's names. Requires <see cref="HostNetworkingOptions.Dns"/> and a route from the task through the load balancer. The
+    /// default is empty.
     /// </summary>
     public IReadOnlyList<IPAddress> CapturedDnsServers { get; init; } = [];
 
-    /// <summary>The ports of this host that lead to services.</summary>
+    /// <summary>Gets the service ports published on this host.</summary>
     public IReadOnlyList<PublishedPort> Ports { get; init; } = [];
 
     /// <summary>
-    /// The settings with which tasks on all hosts see the addresses of the clients of <see cref="Ports"/>. Null if they see the balancer's
-    /// address. Ignored on a host with a <see cref="HostNetworking.ClientAddressProblem"/>.
+    /// Gets the settings for preserving client addresses on <see cref="Ports"/> across hosts, or null if tasks see the load balancer's
+    /// address instead. Ignored on hosts that report a <see cref="HostNetworking.ClientAddressProblem"/>.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public KeptAddresses? KeptAddresses { get; init; }
 
-    /// <summary>Whether the network has a pair of links to the host.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether a veth pair connects the network to the host.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsLinkedToHost => HasUplink || Ports.Count > 0;
 
-    /// <summary>Whether the network has a tunnel to other hosts. False if the tunnel must be encrypted, but encryption failed.</summary>
+    /// <summary>
+    /// Whether the network has a tunnel to other hosts. The tunnel is omitted if its required encryption could not be set up.
+    /// </summary>
     internal bool HasTunnel { get; init; } = true;
 
-    /// <summary>Gets the MTU of the links, which is smaller if more headers are necessary.</summary>
+    /// <summary>Gets the link MTU after subtracting encryption and IPv6 overhead.</summary>
     internal int LinkMtuFor(IPAddress host) =>
         Mtu - (IsEncrypted ? VxlanEncryption.Overhead : 0) - (host.AddressFamily == AddressFamily.InterNetworkV6 ? 20 : 0);
 
-    /// <summary>Gets the range that contains an address.</summary>
+    /// <summary>Gets the subnet that contains an address.</summary>
     internal IPNetwork SubnetOf(IPAddress address) => Subnets.FirstOrDefault(s => s.Contains(address));
 }

@@ -17,25 +17,24 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Internal;
 
 /// <summary>
-/// Computes the desired state of the kernel from the overlay networks of a host. Does no I/O. Caches the entries of services, so unchanged
-/// services cost nothing.
+/// Computes the desired kernel state for a host's overlay networks without performing I/O. Entries for unchanged services are cached.
 /// </summary>
 /// <remarks>
-/// Each network has its own namespace (its sandbox) with a bridge. The ports of the bridge are the tunnel, and one link for each task on
-/// this host. The bridge has the balancer's address and the virtual addresses. So packets from a task to a service always arrive at the
-/// bridge on the same host, and are balanced there.
+/// Each network has a dedicated namespace (its sandbox) containing a bridge that connects the tunnel and one link per local task. The
+/// bridge holds the load balancer address and the virtual IPs, so traffic to a service is always load-balanced on the calling task's host.
 /// </remarks>
-/// <param name="hasIpvs">Whether IPVS balances connections.</param>
-/// <param name="idleTimeout">How long TCP connections without packets continue to work. Default: as configured in the kernel.</param>
+/// <param name="hasIpvs">Whether to use IPVS for load balancing.</param>
+/// <param name="idleTimeout">The TCP idle timeout, or zero to keep the kernel's setting.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 {
     internal const string Bridge = "br0";
 
-    // The source ports of tunnels without encryption. Programs usually get lower ports (RFC 6056, and ip_local_port_range in the kernel).
+    // The first source port for unencrypted tunnels. It matches the start of Linux's default ephemeral range (see ip_local_port_range and
+    // RFC 6056).
     private const ushort FirstClearPort = 0x8000;
 
-    // Since kernel 5.9, a client that reuses a port for a new connection can immediately get another task (conn_reuse_mode in
+    // From Linux 5.9, a new connection that reuses a client port can be rescheduled to another task without delay (conn_reuse_mode in
     // ipvs-sysctl.rst).
     private static readonly string s_reuse = Environment.OSVersion.Version >= new Version(5, 9) ? "1" : "0";
     private readonly ConditionalWeakTable<OverlayService, KernelEntry[]> _translated = [];
@@ -48,8 +47,8 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     internal static string TunnelOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"vx{network.Id}");
 
     /// <summary>
-    /// Gets the name of a network's namespace. It depends on no other network: a network can be created again while containers still use the
-    /// former one with the same name.
+    /// Gets the name of a network's namespace. It includes the VNI because a network can be recreated under the same name while containers
+    /// are still using the old one.
     /// </summary>
     internal static string SandboxOf(string owner, OverlayNetwork network) =>
         string.Create(CultureInfo.InvariantCulture, $"{ManagedNamespaces.PrefixOf(owner)}{network.Name}.{network.Id}");
@@ -62,10 +61,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             )
             .ToHashSet();
 
-    /// <summary>
-    /// Gets the setting with the time after which the kernel stops to track TCP connections without packets. A longer time is also
-    /// accepted.
-    /// </summary>
+    /// <summary>Gets the sysctl entry that sets a minimum conntrack timeout for idle TCP connections.</summary>
     internal static IEnumerable<KernelEntry> GetTrackingTimeout(TimeSpan idleTimeout)
     {
         if (idleTimeout == default)
@@ -84,8 +80,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     }
 
     /// <summary>
-    /// Computes the plans for all namespaces. The namespaces of networks come first, because links to the host and to tasks are created
-    /// there.
+    /// Computes the plans for all namespaces. Sandboxes come first, because the links to the host and tasks are created there.
     /// </summary>
     internal IReadOnlyList<NamespacePlan> CreatePlans(
         HostNetworks desired,
@@ -137,9 +132,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         ];
     }
 
-    /// <summary>
-    /// Computes a link address from the IP addresses of a task. The result is the same on all hosts, in any order of the addresses.
-    /// </summary>
+    /// <summary>Derives a MAC address from a task's IP addresses. Every host gets the same result, regardless of address order.</summary>
     public static PhysicalAddress LinkAddressOf(IReadOnlyList<IPAddress> addresses)
     {
         // The first byte marks a locally administered address. The last four bytes are unique within a network.
@@ -149,7 +142,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         return new PhysicalAddress([2, (byte)(bytes.Length == 4 ? 0x42 : 0x46), .. bytes[^4..]]);
     }
 
-    // The namespace of an external endpoint can become known later, but the port must stay the same.
+    // Leave an external endpoint's namespace out of the hash: it may be set later, and the bridge port name must stay stable.
     internal static string PortOf(OverlayEndpoint endpoint) =>
         "p"
         + Convert.ToHexStringLower(
@@ -176,7 +169,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         }
     }
 
-    // With direct return, a task has the virtual addresses on its loopback link. It must not respond to ARP requests for them.
+    // With DSR, a task holds the virtual IPs on its loopback interface and must not answer ARP requests for them.
     private static IEnumerable<KernelEntry> DirectReturnEntries(OverlayNetwork network, OverlayEndpoint endpoint)
     {
         bool serves = false;
@@ -191,7 +184,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 
         if (serves)
         {
-            // The other program can give the link any name.
+            // An external runtime may rename the interface.
             string link = endpoint.IsExternal ? "all" : endpoint.Interface;
             yield return new SettingEntry($"net/ipv4/conf/{link}/arp_ignore", "1");
             yield return new SettingEntry($"net/ipv4/conf/{link}/arp_announce", "2");
@@ -226,13 +219,12 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             yield return new SettingEntry("net/ipv6/conf/all/forwarding", "1");
         }
 
-        // A packet to a service leaves through the same bridge on which it arrived. So the kernel would send a redirect message, and the
-        // client would send its packets directly to the task, which does not know the virtual address. For IPv6, this cannot be disabled
-        // here, so the links of tasks ignore such messages.
+        // Service traffic enters and leaves through the same bridge, which would trigger ICMP redirects that send clients straight to a
+        // task that doesn't own the virtual IP. IPv6 has no equivalent sysctl, so task interfaces ignore redirects instead.
         yield return new SettingEntry("net/ipv4/conf/all/send_redirects", "0");
         yield return new SettingEntry($"net/ipv4/conf/{Bridge}/send_redirects", "0");
 
-        // The packet filter must not process frames that only pass the bridge.
+        // Keep purely bridged frames out of the firewall.
         yield return new SettingEntry("net/bridge/bridge-nf-call-iptables", "0") { IsOptional = true };
         yield return new SettingEntry("net/bridge/bridge-nf-call-ip6tables", "0") { IsOptional = true };
         foreach (KernelEntry timeout in GetTrackingTimeout(idleTimeout))
@@ -247,8 +239,8 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
                 yield return new IpvsTimeoutEntry(TimeSpan.FromSeconds(Math.Floor(idleTimeout.TotalSeconds)));
             }
 
-            // Address translation needs connection tracking. When a destination is removed, clients are notified that their connections are
-            // closed, and clients with persistence get another destination.
+            // NAT requires conntrack. The expire settings close connections to removed destinations and move persistent clients to another
+            // destination.
             yield return new SettingEntry("net/ipv4/vs/conntrack", "1");
             yield return new SettingEntry("net/ipv4/vs/conn_reuse_mode", s_reuse);
             yield return new SettingEntry("net/ipv4/vs/expire_nodest_conn", "1");
@@ -330,9 +322,9 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     }
 
     /// <summary>
-    /// Gets the mark of packets to a virtual address. The mark is the address itself, so it is not necessary to store marks. For IPv6, it
-    /// contains the last 32 bits of the address, and the highest bit is set. These marks are always higher than the marks of published
-    /// ports (<see cref="PublishedPortForwarding.MarkOf"/>).
+    /// Gets the firewall mark for packets to a virtual IP. To avoid storing a mapping, the mark is the IPv4 address itself, or the last 32
+    /// bits of an IPv6 address with the top bit set. These marks are always higher than published port marks
+    /// (<see cref="PublishedPortForwarding.MarkOf"/>).
     /// </summary>
     internal static uint MarkOf(IPAddress virtualAddress)
     {
@@ -343,8 +335,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 
     internal static IEnumerable<KernelEntry> IpvsEntries(OverlayService service, IpvsServiceKey key, ushort port, bool isDirect)
     {
-        // This scheduler supports all weights, so it never has to be changed. During a change of the scheduler, the kernel rejects new
-        // connections.
+        // Always use wrr, which handles any weights, because the kernel rejects new connections while switching schedulers.
         yield return new ServiceEntry(new IpvsService(key) { Scheduler = "wrr", Persistence = service.Persistence });
         IEnumerable<(IPAddress Address, int Weight)> destinations = service
             .Backends.SelectMany(static b => b.Addresses.Select(a => (Address: a, b.Weight)))

@@ -8,13 +8,13 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Computes the packet filter rules for the namespace of a network. With IPVS, the rules mark the packets that IPVS must balance. Without
-/// IPVS, the rules balance connections themselves. In both cases, the source address becomes the balancer's address, so that replies come
-/// back to this host. <see cref="ClientAddressRules"/> has the exception for published ports. Does no I/O.
+/// Computes the firewall rules for a network's namespace. The rules mark packets for IPVS or, without IPVS, do the load balancing
+/// themselves. Either way, connections are source-NATed to the load balancer's address so that replies return through this host, except as
+/// described in <see cref="ClientAddressRules"/>. Performs no I/O.
 /// </summary>
 internal static class SandboxRules
 {
-    // Only the marks of virtual addresses have these bits.
+    // These bits are set only in virtual IP marks.
     private const uint AboveKinds = 0xff000000;
     private const ushort DnsPort = 53;
 
@@ -55,7 +55,7 @@ internal static class SandboxRules
     public static IPNetwork SingleAddress(IPAddress address) =>
         new(address, address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32);
 
-    /// <summary>Gets the action that selects a task of a service. Null if no task gets connections.</summary>
+    /// <summary>Gets the action that selects one of a service's tasks, or null if none is accepting connections.</summary>
     public static PacketAction.Redirect? RedirectTo(OverlayService service, AddressFamily family, ushort port)
     {
         PacketTarget[] targets =
@@ -106,7 +106,7 @@ internal static class SandboxRules
             }
         }
 
-        // Without any privileges, a task can also send from its address in another network.
+        // Even an unprivileged task can send from its address on another network, so allow only sources in this subnet.
         yield return leaving with
         {
             Action = new PacketAction.Accept(),
@@ -115,7 +115,7 @@ internal static class SandboxRules
         yield return leaving;
     }
 
-    // Packets to such a server arrive here only if the task has a route to it through the balancer.
+    // Queries reach these rules only if the task routes the server's address through the load balancer.
     private static IEnumerable<PacketRule> CaptureDns(OverlayNetwork network, IPAddress balancer) =>
         from server in network.CapturedDnsServers
         where server.AddressFamily == balancer.AddressFamily
@@ -142,14 +142,15 @@ internal static class SandboxRules
         }
     }
 
-    // While nftables replaces rules, it can miss the map of a rule: the packet still uses the old rule, but the map is already removed. The
-    // packet then arrives in this namespace, which would refuse the connection. So it is dropped, and the client sends it again.
+    // During an nftables update, a packet can hit an old rule whose map is already gone. It would then be delivered locally and refused, so
+    // drop it and let the client retransmit.
     private static IEnumerable<PacketRule> DropUnbalanced(IEnumerable<PacketRule> balance) =>
         balance
             .Where(static r => r.Action is PacketAction.Redirect)
             .Select(static r => r with { Hook = PacketHook.Input, Action = new PacketAction.Drop(), IsNew = true });
 
-    // With IPVS, only the marks of virtual addresses are in a map. All other addresses of the network that arrive here are the balancer's.
+    // The IPVS counterpart of DropUnbalanced, where only virtual IP marking uses a map. Any local subnet address other than the load
+    // balancer's is a virtual IP.
     private static IEnumerable<PacketRule> DropUnmarked(OverlayNetwork network, IPAddress balancer) =>
         [
             new PacketRule(PacketHook.Input, new PacketAction.Accept()) { Destination = SingleAddress(balancer) },

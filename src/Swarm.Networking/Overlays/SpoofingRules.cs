@@ -8,8 +8,8 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Filters the bridge ports of internal tasks. <see cref="SandboxRules"/> confines a task by its address and only on its own host, so the
-/// task must not be able to forge its source, or to use another host's balancer as a gateway. Needs nftables.
+/// Filters the bridge ports of internal tasks. <see cref="SandboxRules"/> isolates a task by source address and only on its own host, so
+/// these rules stop it from spoofing its source or using another host's load balancer as a gateway. Requires nftables.
 /// </summary>
 internal static class SpoofingRules
 {
@@ -32,7 +32,7 @@ internal static class SpoofingRules
         return [.. entries.Where(static e => e is not FrameRulesEntry), merged];
     }
 
-    /// <summary>Tries a port filter in an empty namespace.</summary>
+    /// <summary>Probes for support by applying a port filter in a scratch namespace.</summary>
     public static bool AreSupported()
     {
         var trial = new FrameRulesEntry([CreateChain("trial", ["drop"])], ["trial"]);

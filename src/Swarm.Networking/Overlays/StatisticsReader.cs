@@ -6,7 +6,7 @@ using Swarm.Networking.State;
 
 namespace Swarm.Networking.Overlays;
 
-/// <summary>Gets the number of connections from the namespace of a network.</summary>
+/// <summary>Reads connection counts from a network's namespace.</summary>
 internal static class StatisticsReader
 {
     public static IEnumerable<BackendStatistics> Read(OverlayNetwork network, NamespaceKernel kernel, bool hasIpvs)
@@ -31,10 +31,14 @@ internal static class StatisticsReader
         );
     }
 
-    /// <summary>Counts the open connections that the balancer of a network has sent to the tasks of services.</summary>
-    /// <param name="ns">The namespace of the network.</param>
-    /// <param name="isDirectReturn">Whether replies do not pass the balancer. Then only IPVS knows which connections are open.</param>
-    /// <param name="counts">The numbers by <see cref="OverlayService.Id"/> and <see cref="OverlayBackend.Name"/>. They are increased.</param>
+    /// <summary>Counts the open connections that a network's load balancer has routed to service tasks.</summary>
+    /// <param name="ns">The network's namespace.</param>
+    /// <param name="isDirectReturn">
+    /// Whether replies bypass the load balancer, in which case only IPVS knows which connections are open.
+    /// </param>
+    /// <param name="counts">
+    /// The running totals to add to, keyed by <see cref="OverlayService.Id"/> and <see cref="OverlayBackend.Name"/>.
+    /// </param>
     public static void CountOpen(
         NetworkNamespace ns,
         IEnumerable<OverlayService> services,
@@ -73,7 +77,7 @@ internal static class StatisticsReader
             return;
         }
 
-        // A connection with an unchanged destination was balanced by another host, which counts it.
+        // A connection without DNAT was load-balanced by another host and is counted there.
         using ConntrackClient client = ns.Run(static () => new ConntrackClient());
         client.ReadConnections(onlyOpen: true, c =>
             Add(c.Reply.Source.Address, c.Reply.Source.Address.Equals(c.Original.Destination.Address) ? 0 : 1)
@@ -92,13 +96,13 @@ internal static class StatisticsReader
         return counts;
     }
 
-    // The source address of the replies is the address of the task, also if the client used a virtual address.
+    // The reply source is the task's address, even if the client connected to a virtual IP.
     private static Dictionary<IPAddress, (long Active, long All)> FromConnections(NamespaceKernel kernel)
     {
         var counts = new Dictionary<IPAddress, (long, long)>();
         using ConntrackClient client = kernel.Namespace.Run(static () => new ConntrackClient());
 
-        // Connections that another host has balanced only pass this namespace. That host counts them.
+        // Skip connections that are only passing through. The host that load-balanced them counts them.
         foreach (TrackedConnection connection in client.GetConnections().Where(static c => !c.Reply.Source.Equals(c.Original.Destination)))
         {
             (long active, long all) = counts.GetValueOrDefault(connection.Reply.Source.Address);

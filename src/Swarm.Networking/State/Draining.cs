@@ -2,15 +2,14 @@
 namespace Swarm.Networking.State;
 
 /// <summary>
-/// Delays the removal of IPVS destinations in one namespace, because removal breaks open connections. The destination first gets weight 0
-/// and receives no new connections. After the drain time, it is removed. Changes the list of steps between the desired state and the
-/// kernel, without any I/O. Not thread-safe.
+/// Defers removing a namespace's IPVS destinations, since removal breaks open connections. A destination is first set to weight 0 to stop
+/// new connections, then removed after the drain time. Only rewrites the change list and performs no I/O. Not thread-safe.
 /// </summary>
 internal sealed class Draining(TimeSpan time)
 {
     private readonly Dictionary<object, (DestinationEntry Entry, DateTimeOffset Since, bool IsGoing)> _disabled = [];
 
-    /// <summary>The time when the next destination can be removed. Null if none is waiting for its removal.</summary>
+    /// <summary>When the next removal is due, or null if none is pending.</summary>
     public DateTimeOffset? NextRemoval =>
         _disabled.Values.Where(static q => q.IsGoing).Select(q => (DateTimeOffset?)(q.Since + time)).Min();
 
@@ -18,8 +17,8 @@ internal sealed class Draining(TimeSpan time)
     public IEnumerable<KernelEntry> PendingRemovals => _disabled.Values.Where(static q => q.IsGoing).Select(static q => q.Entry);
 
     /// <summary>
-    /// Removes draining destinations from the entries that were read. So they do not count as a difference to the desired state. If another
-    /// program removed a draining destination, it is no longer tracked.
+    /// Filters draining destinations out of the current state so that they don't register as drift. Stops tracking any that were removed
+    /// externally.
     /// </summary>
     /// <returns>The entries without draining destinations.</returns>
     public List<KernelEntry> ExcludeDraining(IReadOnlyCollection<KernelEntry> present)
@@ -34,8 +33,8 @@ internal sealed class Draining(TimeSpan time)
         return rest;
     }
 
-    /// <summary>Replaces early removals of destinations by weight 0, and adds the removals that are now due.</summary>
-    /// <param name="changes">The changes to the desired state.</param>
+    /// <summary>Turns premature destination removals into zero-weight updates, and adds the removals that are now due.</summary>
+    /// <param name="changes">The changes needed to reach the desired state.</param>
     /// <returns>The changes to apply now.</returns>
     public List<KernelChange> DelayRemovals(IReadOnlyList<KernelChange> changes, DateTimeOffset now)
     {
@@ -48,7 +47,7 @@ internal sealed class Draining(TimeSpan time)
             }
             else if (change is { Before: ServiceEntry service, After: null })
             {
-                // The kernel removes the destinations together with their service.
+                // Removing a service also removes its destinations.
                 var keysOfService = _disabled.Where(q => q.Value.Entry.Service == service.Service.Key).Select(static q => q.Key).ToArray();
                 foreach (object key in keysOfService)
                 {
@@ -86,7 +85,7 @@ internal sealed class Draining(TimeSpan time)
                 return change;
             }
 
-            // The caller removes the destination after the drain time.
+            // A later call removes the destination once it has drained.
             DestinationEntry without = entry with { Destination = entry.Destination with { Weight = 0 } };
             _disabled[entry.Key] = (without, isKnown ? disabled.Since : now, true);
             return entry.Destination.Weight == 0 ? null : new KernelChange(entry, without);
@@ -101,7 +100,7 @@ internal sealed class Draining(TimeSpan time)
             _disabled[entry.Key] = (entry, isKnown ? disabled.Since : now, false);
         }
 
-        // If a destination comes back while it drains, it still exists in the kernel. So it is updated instead of added.
+        // A destination that returns while draining is still in the kernel, so update it instead of adding it.
         return isKnown && disabled.IsGoing && change.Before is null ? new KernelChange(disabled.Entry, entry) : change;
     }
 }

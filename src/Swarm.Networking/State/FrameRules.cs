@@ -5,7 +5,7 @@ using Swarm.Networking.Links;
 
 namespace Swarm.Networking.State;
 
-/// <summary>Reads and writes the rules for frames of one owner in one namespace, as <see cref="NamespaceRules"/> does. Not thread-safe.</summary>
+/// <summary>The counterpart of <see cref="NamespaceRules"/> for an owner's frame-level (netdev) rules. Not thread-safe.</summary>
 /// <param name="ns">The network namespace. Do not dispose it while this object is in use.</param>
 /// <param name="owner">The name of the table.</param>
 internal sealed class FrameRules(NetworkNamespace ns, string owner)
@@ -14,10 +14,10 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
     private (FrameRulesEntry Entry, string? Text)? _expected;
     private bool _isApplied;
 
-    // The state of the namespace in which the expected rules were found last.
+    // The ruleset generation and link indexes at which the rules were last verified.
     private string? _checkedAt;
 
-    /// <summary>Creates a namespace that has only the links that the rules name.</summary>
+    /// <summary>Creates a scratch namespace with placeholders for the links that the rules reference.</summary>
     public static NetworkNamespace CreateNamespace(FrameRulesEntry entry)
     {
         NetworkNamespace empty = NetworkNamespace.Create();
@@ -34,7 +34,7 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
         }
     }
 
-    /// <summary>Replaces the rules in one step. Null removes them.</summary>
+    /// <summary>Replaces the rules atomically, or removes them if the entry is null.</summary>
     public void Apply(FrameRulesEntry? entry)
     {
         _checkedAt = null;
@@ -44,17 +44,19 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
         }
         else
         {
-            // A new client reads which chains exist. The kernel can have removed a chain together with its link.
+            // Use a new client to bypass the chain cache, since the kernel may have removed a chain along with its link.
             new NftClient(ns).Apply(entry.ToTable(owner));
         }
 
         _isApplied = entry is not null;
     }
 
-    /// <summary>Reads the current rules. Starts a tool only if rules or links have changed.</summary>
-    /// <param name="desired">The desired rules. Null for none.</param>
-    /// <param name="links">The links of the namespace.</param>
-    /// <returns>The desired rules if the current rules match them, otherwise <see cref="FrameRulesEntry.Unknown"/>. Null if there are none.</returns>
+    /// <summary>Reads the current rules, running <c>nft</c> only if the rules or links have changed.</summary>
+    /// <param name="desired">The desired rules, or null for none.</param>
+    /// <param name="links">The links in the namespace.</param>
+    /// <returns>
+    /// The desired rules if the kernel's match them, <see cref="FrameRulesEntry.Unknown"/> if they differ, or null if there are none.
+    /// </returns>
     public FrameRulesEntry? Read(FrameRulesEntry? desired, IEnumerable<Link> links)
     {
         if (desired is null)
@@ -62,7 +64,7 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
             return _isApplied ? FrameRulesEntry.Unknown : null;
         }
 
-        // The kernel removes a chain together with its link. This does not change the generation number.
+        // Include the link indexes, because deleting a link removes its chain without changing the generation number.
         using RuleGeneration generation = ns.Run(static () => new RuleGeneration());
         string now =
             $"{generation.Read()} {string.Join(' ', links.Where(l => desired.Links.Contains(l.Name)).Select(static l => l.Index))}";

@@ -79,8 +79,7 @@ internal static class IptablesRules
         };
     }
 
-    // Each rule gets its share of the connections that the previous rules did not select. With equal weights, the targets are selected in
-    // turn, as with IPVS.
+    // Each rule takes its share of the connections that earlier rules passed over. Equal weights use round-robin, as IPVS does.
     private static IEnumerable<string> Balance(string match, IReadOnlyList<PacketTarget> targets)
     {
         bool isEven = targets.All(t => t.Weight == targets[0].Weight);

@@ -2,11 +2,11 @@
 namespace Swarm.Networking.State;
 
 /// <summary>One change from the current state to the desired state.</summary>
-/// <param name="Before">The current entry. Null if the entry must be added.</param>
-/// <param name="After">The desired entry. Null if the entry must be removed.</param>
+/// <param name="Before">The current entry, or null for an addition.</param>
+/// <param name="After">The desired entry, or null for a removal.</param>
 internal readonly record struct KernelChange(KernelEntry? Before, KernelEntry? After)
 {
-    /// <summary>The desired entry, or the current entry if it must be removed.</summary>
+    /// <summary>The desired entry, or the current one for a removal.</summary>
     public KernelEntry Entry => After ?? Before!;
 
     public override string ToString() =>
@@ -22,11 +22,10 @@ internal readonly record struct KernelChange(KernelEntry? Before, KernelEntry? A
 internal static class KernelDifference
 {
     /// <summary>
-    /// Gets the changes in the order in which they must be applied: first removals, then additions and updates. Dependent entries are
-    /// removed before the entries that they depend on, and added after them. Entries that the kernel removes together with their parent are
-    /// omitted.
+    /// Gets the changes in the order to apply them: removals, then additions and updates. Entries are removed before their dependencies and
+    /// added after them. Removals implied by a parent's removal are omitted.
     /// </summary>
-    /// <returns>The changes. Empty if both lists contain the same entries in any order.</returns>
+    /// <returns>The changes, or an empty list if both sides have the same entries, regardless of order.</returns>
     public static List<KernelChange> Between(IEnumerable<KernelEntry> present, IEnumerable<KernelEntry> desired)
     {
         var before = new Dictionary<object, KernelEntry>();

@@ -8,8 +8,8 @@ using Swarm.Networking.Links;
 namespace Swarm.Networking.State;
 
 /// <summary>
-/// One object in a network namespace of the kernel, for example a link or a route. The desired state is a list of entries, and so is the
-/// current state. Links are identified by name, not by index, because the kernel selects the index.
+/// A kernel object in a network namespace, such as a link or route. Both desired and current state are lists of entries. Links are
+/// identified by name because their indexes are assigned by the kernel.
 /// </summary>
 internal abstract record KernelEntry
 {
@@ -18,55 +18,46 @@ internal abstract record KernelEntry
     /// </summary>
     public abstract object Key { get; }
 
-    /// <summary>The order of changes. Entries with a lower number are added first and removed last.</summary>
+    /// <summary>The dependency order. Entries with lower values are added first and removed last.</summary>
     public abstract int Order { get; }
 
-    /// <summary>
-    /// The key of the parent entry. If the parent is removed, the kernel also removes this entry. Null if there is no parent.
-    /// </summary>
+    /// <summary>The parent entry's key, or null if there is none. The kernel removes an entry along with its parent.</summary>
     public virtual object? Parent => null;
 }
 
 /// <summary>A link.</summary>
-/// <param name="Kind">The name of its type in the kernel.</param>
-/// <param name="Mtu">The largest packet in bytes.</param>
-/// <param name="Address">The link address. Null matches any address.</param>
-/// <param name="Master">The name of the bridge if the link is a port of a bridge. Otherwise "".</param>
+/// <param name="Kind">The kernel's name for the link type.</param>
+/// <param name="Mtu">The MTU in bytes.</param>
+/// <param name="Address">The MAC address, or null to match any.</param>
+/// <param name="Master">The bridge that the link is attached to, or an empty string if none.</param>
 internal sealed record LinkEntry(string Name, string Kind, int Mtu, PhysicalAddress? Address, string Master) : KernelEntry
 {
-    /// <summary>
-    /// The settings that create the link. Null for the second end of a pair, because it is created together with the first end.
-    /// </summary>
+    /// <summary>The settings used to create the link, or null for a veth peer, which is created along with the first end.</summary>
     public LinkKind? Definition { get; init; }
 
-    /// <summary>For the first end of a pair: the file of the namespace that gets the second end.</summary>
+    /// <summary>For the first end of a veth pair, the name or path of the peer's namespace.</summary>
     public string PeerNamespace { get; init; } = "";
 
-    /// <summary>
-    /// For the first end of a pair: whether another program uses the second end. Then it does not belong to the owner, and is never
-    /// changed.
-    /// </summary>
+    /// <summary>For the first end of a veth pair, whether the peer is managed externally and must never be modified.</summary>
     public bool HasExternalPeer { get; init; }
 
-    /// <summary>For the second end of a pair: the namespace and the name of the first end.</summary>
+    /// <summary>For a veth peer, the namespace and name of the first end.</summary>
     public (string Namespace, string Name) FirstEnd { get; init; }
 
-    /// <summary>For a tunnel: its settings. If they change, the link must be created again.</summary>
+    /// <summary>The VXLAN settings, if this is a tunnel. Changing them requires recreating the link.</summary>
     public VxlanLink? Tunnel { get; init; }
 
-    /// <summary>
-    /// Whether the link is created in the host's namespace and then moved. The UDP socket of a tunnel stays in the host's namespace.
-    /// </summary>
+    /// <summary>Whether the link is created from the host namespace, which keeps a tunnel's UDP socket there.</summary>
     public bool IsCreatedInHost { get; init; }
 
-    /// <summary>Whether the link is enabled.</summary>
+    /// <summary>Whether the link is administratively up.</summary>
     public bool IsUp { get; init; } = true;
 
     public override object Key => (nameof(LinkEntry), Name);
 
     public override int Order => Master.Length > 0 ? 1 : 0;
 
-    // The settings for creation are not compared, because they cannot be read from the kernel. An address of null matches any address.
+    // Ignores creation-only settings, which cannot be read back from the kernel. A null address matches any address.
     public bool Equals(LinkEntry? other) =>
         other is not null
         && Name == other.Name
@@ -76,7 +67,7 @@ internal sealed record LinkEntry(string Name, string Kind, int Mtu, PhysicalAddr
         && IsUp == other.IsUp
         && (Address is null || other.Address is null || Address.Equals(other.Address));
 
-    /// <summary>Whether this link can get the settings of the other link. Otherwise the link must be created again.</summary>
+    /// <summary>Whether this link can be updated in place to match the other, rather than recreated.</summary>
     public bool IsCompatible(LinkEntry other) => Kind == other.Kind && Tunnel == other.Tunnel;
 
     public override int GetHashCode() => Mtu;
@@ -96,7 +87,7 @@ internal sealed record SettingEntry(string Path, string Value) : KernelEntry
     /// <summary>Whether to ignore the setting if the kernel does not have it.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>Whether the value is a minimum. Higher values are also accepted.</summary>
+    /// <summary>Whether the value is a lower bound rather than an exact value.</summary>
     public bool IsMinimum { get; init; }
 
     /// <summary>Whether to write the setting after the packet filter rules.</summary>
@@ -104,15 +95,15 @@ internal sealed record SettingEntry(string Path, string Value) : KernelEntry
 
     public override object Key => (nameof(SettingEntry), Path);
 
-    // Some settings exist only after IPVS was used in the namespace.
+    // Ordered after IPVS, because some sysctls appear only once it has been used in the namespace.
     public override int Order => IsAfterRules ? 8 : 6;
 
     public override string ToString() => $"setting {Path} = {Value}";
 }
 
-/// <summary>An address of a link.</summary>
+/// <summary>An IP address assigned to a link.</summary>
 /// <param name="Link">The name of the link.</param>
-/// <param name="PrefixLength">The number of leading bits that belong to the network.</param>
+/// <param name="PrefixLength">The network prefix length in bits.</param>
 internal sealed record AddressEntry(string Link, IPAddress Address, int PrefixLength) : KernelEntry
 {
     public override object Key => (nameof(AddressEntry), Link, Address, PrefixLength);
@@ -125,7 +116,7 @@ internal sealed record AddressEntry(string Link, IPAddress Address, int PrefixLe
 }
 
 /// <summary>A route.</summary>
-/// <param name="Gateway">The next router.</param>
+/// <param name="Gateway">The next hop.</param>
 /// <param name="Link">The name of the link.</param>
 internal sealed record RouteEntry(IPNetwork Destination, IPAddress Gateway, string Link) : KernelEntry
 {
@@ -138,8 +129,8 @@ internal sealed record RouteEntry(IPNetwork Destination, IPAddress Gateway, stri
     public override string ToString() => $"route {Destination} via {Gateway} on {Link}";
 }
 
-/// <summary>The link address of an IP address at the other end of a tunnel.</summary>
-/// <param name="Link">The name of the tunnel's link.</param>
+/// <summary>Maps an IP address on the far side of a tunnel to its MAC address.</summary>
+/// <param name="Link">The tunnel interface name.</param>
 internal sealed record NeighbourEntry(string Link, IPAddress Address, PhysicalAddress LinkAddress) : KernelEntry
 {
     public override object Key => (nameof(NeighbourEntry), Link, Address);
@@ -151,9 +142,9 @@ internal sealed record NeighbourEntry(string Link, IPAddress Address, PhysicalAd
     public override string ToString() => $"neighbour {Address} at {LinkAddress} on {Link}";
 }
 
-/// <summary>The host that has a link address at the other end of a tunnel.</summary>
-/// <param name="Link">The name of the tunnel's link.</param>
-/// <param name="Remote">The address of the host.</param>
+/// <summary>Maps a MAC address on the far side of a tunnel to its host.</summary>
+/// <param name="Link">The tunnel interface name.</param>
+/// <param name="Remote">The remote host's address.</param>
 internal sealed record ForwardingEntry(string Link, PhysicalAddress LinkAddress, IPAddress Remote) : KernelEntry
 {
     public override object Key => (nameof(ForwardingEntry), Link, LinkAddress);
@@ -175,7 +166,7 @@ internal sealed record ServiceEntry(IpvsService Service) : KernelEntry
     public override string ToString() => $"IPVS service {Service.Key} ({Service.Scheduler})";
 }
 
-/// <summary>A destination of an IPVS service.</summary>
+/// <summary>An IPVS destination (real server).</summary>
 internal sealed record DestinationEntry(IpvsServiceKey Service, IpvsDestination Destination) : KernelEntry
 {
     public override object Key => (Service, Destination.Address, Destination.Port);
@@ -188,8 +179,8 @@ internal sealed record DestinationEntry(IpvsServiceKey Service, IpvsDestination 
         $"IPVS destination {new IPEndPoint(Destination.Address, Destination.Port)} of {Service} ({Destination.Forwarding}, weight {Destination.Weight})";
 }
 
-/// <summary>The time after which IPVS deletes TCP connections without packets.</summary>
-/// <param name="Tcp">The time, in whole seconds.</param>
+/// <summary>The IPVS idle timeout for TCP connections.</summary>
+/// <param name="Tcp">The timeout, in whole seconds.</param>
 internal sealed record IpvsTimeoutEntry(TimeSpan Tcp) : KernelEntry
 {
     public override object Key => nameof(IpvsTimeoutEntry);
@@ -200,8 +191,8 @@ internal sealed record IpvsTimeoutEntry(TimeSpan Tcp) : KernelEntry
 }
 
 /// <summary>
-/// A task that gets connections from packet filter rules instead of IPVS. When this entry is removed, its tracked UDP connections
-/// and its connections without a reply are deleted. Otherwise clients would continue to send packets there.
+/// A task that is load-balanced by firewall rules instead of IPVS. Removing this entry deletes the task's UDP and unreplied conntrack
+/// entries, so that traffic stops going to it.
 /// </summary>
 internal sealed record BackendEntry(string Service, IPAddress Address) : KernelEntry
 {
@@ -212,7 +203,7 @@ internal sealed record BackendEntry(string Service, IPAddress Address) : KernelE
     public override string ToString() => $"backend {Address}";
 }
 
-/// <summary>All packet filter rules of one owner for one address family.</summary>
+/// <summary>An owner's firewall rules for one address family.</summary>
 internal sealed record RulesEntry(bool IsIPv6, IReadOnlyList<PacketRule> Rules) : KernelEntry
 {
     public override object Key => (nameof(RulesEntry), IsIPv6);
@@ -223,17 +214,15 @@ internal sealed record RulesEntry(bool IsIPv6, IReadOnlyList<PacketRule> Rules) 
 
     public override int GetHashCode() => Rules.Count;
 
-    /// <summary>
-    /// Represents rules in the kernel that do not match the desired rules. Another program or an earlier run of this program created them.
-    /// </summary>
+    /// <summary>A placeholder for kernel rules that differ from the desired ones, left by other software or a previous run.</summary>
     public static RulesEntry Unknown(bool isIPv6) =>
         new(isIPv6, [new PacketRule(PacketHook.Input, new PacketAction.SetMark(uint.MaxValue))]);
 
     public override string ToString() => $"{(Equals(Unknown(IsIPv6)) ? "other" : Rules.Count)} rules for IPv{(IsIPv6 ? 6 : 4)}";
 }
 
-/// <summary>All rules of one owner for frames at single links. They need nftables.</summary>
-/// <param name="Chains">The chains. The hook of each chain has a link.</param>
+/// <summary>An owner's per-link frame (netdev) rules. Requires nftables.</summary>
+/// <param name="Chains">The chains, each hooked to a link.</param>
 /// <param name="Links">The names of all links that the chains use.</param>
 internal sealed record FrameRulesEntry(IReadOnlyList<NftChain> Chains, IReadOnlyList<string> Links) : KernelEntry
 {

@@ -7,7 +7,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.State;
 
-/// <summary>Applies changes of links and IPVS to the kernel. Sends many changes in one call.</summary>
+/// <summary>Applies link and IPVS changes to the kernel in batches.</summary>
 internal sealed class KernelSteps(
     NamespaceKernel kernel,
     LinkClient links,
@@ -20,7 +20,7 @@ internal sealed class KernelSteps(
     private Dictionary<string, int> _linkIndexes = [];
 
     /// <summary>Removes entries.</summary>
-    /// <param name="changes">The changes, each with the current entry.</param>
+    /// <param name="changes">The removals to apply.</param>
     public void Remove(IReadOnlyList<KernelChange> changes)
     {
         if (!changes.Any(static c => c.Before is LinkEntry or AddressEntry or RouteEntry or NeighbourEntry or ForwardingEntry))
@@ -31,7 +31,7 @@ internal sealed class KernelSteps(
         ReadLinkIndexes();
         foreach (KernelChange change in changes)
         {
-            // Entries of a removed link need no change, because the kernel removed them together with the link.
+            // Skip entries whose link is gone, since the kernel has already removed them.
             switch (change.Before)
             {
                 case LinkEntry link when _linkIndexes.TryGetValue(link.Name, out int number):
@@ -58,7 +58,7 @@ internal sealed class KernelSteps(
     }
 
     /// <summary>Adds and updates entries.</summary>
-    /// <returns>The second ends of link pairs that do not exist, although they should have been created with their first ends.</returns>
+    /// <returns>The veth peers that should have been created with their first ends but are missing.</returns>
     public IReadOnlyList<LinkEntry> Create(IReadOnlyList<KernelChange> changes)
     {
         IReadOnlyList<LinkEntry> missing = CreateLinks([
@@ -107,11 +107,11 @@ internal sealed class KernelSteps(
         AddFailures(rejected, batch.Describe);
     }
 
-    /// <summary>Checks whether a change of IPVS disables or removes something.</summary>
+    /// <summary>Checks whether an IPVS change disables or removes its target.</summary>
     public static bool IsDisabling(KernelChange change) => OrderOf(change) > 1;
 
-    // First adds the destinations that accept connections, then disables and removes others. So a connection always finds a destination,
-    // even if all of them change.
+    // Add active destinations before disabling or removing others, so that one is always available even when all of them are being
+    // replaced.
     private static int OrderOf(KernelChange change) =>
         change switch
         {
@@ -128,7 +128,7 @@ internal sealed class KernelSteps(
             return [];
         }
 
-        // The type of a link cannot be changed. A link with another type is removed and created again.
+        // A link's type and tunnel settings cannot be updated in place, so recreate it if they differ.
         ReadLinkIndexes();
         for (int i = 0; i < steps.Length; i++)
         {
@@ -175,8 +175,8 @@ internal sealed class KernelSteps(
         return [.. steps.Select(static s => s.After).Where(l => l.Definition is null && !_linkIndexes.ContainsKey(l.Name))];
     }
 
-    // The kernel checks new IPv6 addresses for duplicates, which takes a second or more. During this time, the link cannot find neighbours.
-    // The addresses of these links are unique, so the check is disabled.
+    // IPv6 duplicate address detection blocks neighbor discovery for a second or more. Skip it, since these addresses are known to be
+    // unique.
     private void DisableDuplicateDetection(string[] names)
     {
         if (names.Length > 0)
@@ -203,8 +203,7 @@ internal sealed class KernelSteps(
                 definition = pair with { PeerNamespace = other, PeerGroup = link.HasExternalPeer ? 0 : kernel.Group };
             }
 
-            // The UDP socket of a tunnel belongs to the namespace in which the tunnel is created. The link itself is moved to the other
-            // namespace.
+            // Create tunnels from the host namespace, so that the UDP socket stays there while the link moves to the sandbox.
             if (link.IsCreatedInHost)
             {
                 hostLinks.Apply(b => b.AddLink(link.Name, definition, new LinkSettings { Namespace = kernel.Namespace }));
@@ -275,7 +274,7 @@ internal sealed class KernelSteps(
         }
     }
 
-    // The loopback link is included, because some entries are addresses of it.
+    // Includes loopback, because some entries assign addresses to it.
     private void ReadLinkIndexes() =>
         _linkIndexes = links
             .GetLinks()

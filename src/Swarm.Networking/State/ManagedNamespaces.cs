@@ -6,28 +6,28 @@ using Swarm.Networking.Links;
 namespace Swarm.Networking.State;
 
 /// <summary>
-/// All network namespaces for which there are plans: the namespace of the host, the namespaces of overlay networks, and the namespaces of
-/// tasks. Creates and deletes only the namespaces of overlay networks. Not thread-safe.
+/// Tracks the host, overlay network and task namespaces being configured. Only overlay network namespaces are created and deleted here. Not
+/// thread-safe.
 /// </summary>
-/// <param name="hasIpvs">Whether IPVS is used in the namespaces of overlay networks.</param>
-/// <param name="hostRules">The iptables backend for rules in the host's namespace. Null for nftables.</param>
-/// <param name="ownRules">The iptables backend for rules in other namespaces. Null for nftables.</param>
-/// <param name="drainTime">The time for which an IPVS destination gets no new connections before it is removed.</param>
+/// <param name="hasIpvs">Whether overlay network namespaces use IPVS.</param>
+/// <param name="hostRules">The iptables backend for the host namespace, or null to use nftables.</param>
+/// <param name="ownRules">The iptables backend for other namespaces, or null to use nftables.</param>
+/// <param name="drainTime">How long an IPVS destination drains before it is removed.</param>
 internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules, IptablesBackend? ownRules, TimeSpan drainTime)
     : IDisposable
 {
     private readonly Dictionary<string, ManagedNamespace> _namespaces = new(StringComparer.Ordinal);
 
-    /// <summary>The host's namespace: the namespace of the thread that created this object.</summary>
+    /// <summary>The host namespace, captured from the thread that created this object.</summary>
     public NetworkNamespace Host { get; } = NetworkNamespace.OpenCurrent();
 
     /// <summary>A client for the links in the host's namespace.</summary>
     public LinkClient HostLinks { get; } = new();
 
-    /// <summary>The time when the next draining destination can be removed. Null if none is draining.</summary>
+    /// <summary>When the next draining destination is due for removal, or null if none is draining.</summary>
     public DateTimeOffset? NextRemoval => _namespaces.Values.Select(static p => p.Draining.NextRemoval).Min();
 
-    /// <summary>Opens a namespace by its name or its file. "" opens the host's namespace.</summary>
+    /// <summary>Opens a namespace by name or path. An empty string opens the host namespace.</summary>
     /// <exception cref="IOException">The namespace does not exist, or the name refers to the host's namespace.</exception>
     public NetworkNamespace Open(string name)
     {
@@ -46,18 +46,18 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         return found;
     }
 
-    /// <summary>Gets a namespace that was opened before. Null if it was not.</summary>
+    /// <summary>Gets a namespace if it is already open, or null otherwise.</summary>
     public ManagedNamespace? Get(string name) => _namespaces.GetValueOrDefault(name);
 
-    /// <summary>Gets the namespace of a plan. Creates the namespace if it belongs to the owner and does not exist.</summary>
+    /// <summary>Gets a plan's namespace, creating it if it is missing and belongs to the owner.</summary>
     /// <param name="owner">The owner of the plan.</param>
     /// <param name="readKernel">
-    /// Whether to check that the name still refers to the same namespace. Is set to true if the namespace was not open before, because its
-    /// content must then be read.
+    /// Whether to verify that the name still refers to the same namespace. Set to true if the namespace is newly opened, since its state
+    /// must then be read.
     /// </param>
     public ManagedNamespace GetOrCreate(NamespacePlan plan, string owner, ref bool readKernel)
     {
-        // The name can now refer to another namespace, or to none.
+        // The namespace may have been deleted or replaced since it was opened.
         if (
             _namespaces.TryGetValue(plan.Namespace, out ManagedNamespace? managed)
             && readKernel
@@ -65,8 +65,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
             && !managed.Kernel.Namespace.IsAt(PathOf(plan.Namespace))
         )
         {
-            // The old namespace can still exist if a process uses it. Then the other ends of its links also still exist, so the links are
-            // removed.
+            // Remove the links explicitly, because a process may be keeping the old namespace and its veth pairs alive.
             managed.Kernel.RemoveLinks();
             Close(plan.Namespace);
             managed = null;
@@ -76,7 +75,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         {
             if (plan.IsOwn && !NetworkNamespace.Exists(plan.Namespace))
             {
-                // If the program stopped while it created this namespace, a file without a namespace can remain.
+                // A crash during creation may have left a file with no namespace mounted on it.
                 NetworkNamespace.Delete(plan.Namespace);
                 NetworkNamespace.Create(plan.Namespace).Dispose();
             }
@@ -104,16 +103,14 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         );
     }
 
-    /// <summary>Gets the prefix of an owner's namespaces. The colon distinguishes them from the namespaces of other programs.</summary>
+    /// <summary>Gets an owner's namespace name prefix. The colon sets these names apart from those used by other software.</summary>
     public static string PrefixOf(string owner) => owner + ":";
 
     /// <summary>Gets the owner's namespaces that are not in the desired state.</summary>
     public static IEnumerable<string> GetObsolete(string owner, IReadOnlyCollection<string> desired) =>
         NetworkNamespace.GetNames().Where(n => n.StartsWith(PrefixOf(owner), StringComparison.Ordinal)).Except(desired);
 
-    /// <summary>
-    /// Closes namespaces that are not in the desired state. Deletes those of them that belong to the owner, with their content.
-    /// </summary>
+    /// <summary>Closes the namespaces that are no longer desired, and deletes the owner's along with their contents.</summary>
     /// <param name="desired">The names of the namespaces in the desired state.</param>
     /// <param name="failures">Receives an exception for each namespace that could not be deleted.</param>
     /// <returns>The names of the deleted namespaces.</returns>
@@ -170,23 +167,23 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
 
 /// <summary>A network namespace that this package manages, with its last applied state.</summary>
 /// <param name="kernel">Reads and changes the namespace.</param>
-/// <param name="drainTime">The time for which an IPVS destination gets no new connections before it is removed.</param>
+/// <param name="drainTime">How long an IPVS destination drains before it is removed.</param>
 internal sealed class ManagedNamespace(NamespaceKernel kernel, TimeSpan drainTime) : IDisposable
 {
     public NamespaceKernel Kernel { get; } = kernel;
 
     public Draining Draining { get; } = new(drainTime);
 
-    /// <summary>The entries that were applied last.</summary>
+    /// <summary>The most recently applied entries.</summary>
     public IReadOnlyList<KernelEntry[]> Parts { get; set; } = [];
 
     public void Dispose() => Kernel.Dispose();
 }
 
 /// <summary>The desired state of one network namespace.</summary>
-/// <param name="Namespace">The name or the file of the namespace. "" for the host's namespace.</param>
-/// <param name="IsOwn">Whether the namespace belongs to the owner. Then it is created and deleted together with the plan.</param>
-/// <param name="Parts">The entries. If a part is the same array as before, it is unchanged and is not compared.</param>
+/// <param name="Namespace">The namespace name or path, or an empty string for the host namespace.</param>
+/// <param name="IsOwn">Whether the namespace belongs to the owner, and is therefore created and deleted with the plan.</param>
+/// <param name="Parts">The entries, in groups. An array reused from the previous plan is assumed unchanged and skipped.</param>
 internal sealed record NamespacePlan(string Namespace, bool IsOwn, IReadOnlyList<KernelEntry[]> Parts)
 {
     public IEnumerable<KernelEntry> Entries => Parts.SelectMany(static p => p);

@@ -11,8 +11,8 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.State;
 
 /// <summary>
-/// Reads and changes one network namespace as a list of entries. If the kernel rejects a change, the other changes are still applied. The
-/// error is reported, and the difference is still visible when the entries are read again. Not thread-safe.
+/// Reads and updates a network namespace as a list of entries. A rejected change doesn't block the others; it is reported and shows up as a
+/// difference on the next read. Not thread-safe.
 /// </summary>
 internal sealed class NamespaceKernel : IDisposable
 {
@@ -25,12 +25,12 @@ internal sealed class NamespaceKernel : IDisposable
     private IpvsClient? _ipvs;
 
     /// <summary>Opens a namespace.</summary>
-    /// <param name="ns">The namespace. This object disposes it.</param>
-    /// <param name="owner">The owner of the entries. In shared namespaces, names of objects contain it.</param>
+    /// <param name="ns">The namespace, which this object takes ownership of.</param>
+    /// <param name="owner">The owner name, which is embedded in object names in shared namespaces.</param>
     /// <param name="isOwn">Whether everything in the namespace belongs to the owner.</param>
     /// <param name="isHost">Whether this is the host's namespace.</param>
     /// <param name="hasIpvs">Whether IPVS is used in this namespace.</param>
-    /// <param name="backend">The iptables backend. Null for nftables.</param>
+    /// <param name="backend">The iptables backend, or null to use nftables.</param>
     public NamespaceKernel(NetworkNamespace ns, string owner, bool isOwn, bool isHost, bool hasIpvs, IptablesBackend? backend)
     {
         _namespace = ns;
@@ -48,37 +48,34 @@ internal sealed class NamespaceKernel : IDisposable
     /// <summary>Whether everything in the namespace belongs to the owner.</summary>
     public bool IsOwn { get; }
 
-    /// <summary>
-    /// The group number of the owner's links. In shared namespaces, it shows who owns a link, because the name of a link is not enough.
-    /// </summary>
+    /// <summary>The link group that identifies the owner's links in shared namespaces, where names alone are ambiguous.</summary>
     public int Group { get; }
 
     public IpvsClient Ipvs => _ipvs ??= _namespace.Run(static () => new IpvsClient());
 
     /// <summary>Reads the current entries.</summary>
     /// <param name="desired">
-    /// The desired entries. Settings are read only if they are in this list. In shared namespaces, this also applies to rules of tasks and
-    /// to addresses of the loopback link.
+    /// The desired entries. Sysctls, loopback addresses and rules in task namespaces are read only if listed here.
     /// </param>
     /// <returns>The current entries.</returns>
     public List<KernelEntry> Read(IReadOnlyCollection<KernelEntry> desired) => _namespace.Run(() => ReadInside(desired));
 
-    /// <summary>Gets the packet filter rules of the owner, in the format of the tool.</summary>
+    /// <summary>Gets the owner's rules as printed by the firewall tool.</summary>
     public IEnumerable<string> ReadRuleText() =>
         ((bool[])[false, true])
             .Select(_rules.ReadText)
             .OfType<string>()
             .SelectMany(static t => t.Split('\n', StringSplitOptions.RemoveEmptyEntries));
 
-    /// <summary>The packet filter rules of the owner and of other programs.</summary>
+    /// <summary>Provides access to the namespace's firewall rules.</summary>
     public NamespaceRules Rules => _rules;
 
     /// <summary>Applies changes in order.</summary>
-    /// <param name="changes">The changes, in the order of <see cref="KernelDifference"/>.</param>
-    /// <param name="open">Opens the namespace for the second end of a link pair. "" opens the host's namespace.</param>
-    /// <param name="hostLinks">The client for links in the host's namespace, where tunnels have their sockets.</param>
+    /// <param name="changes">The changes, as ordered by <see cref="KernelDifference"/>.</param>
+    /// <param name="open">Opens a veth peer's namespace. An empty string means the host namespace.</param>
+    /// <param name="hostLinks">The link client for the host namespace, where tunnel sockets live.</param>
     /// <param name="failures">Receives an exception for each rejected change.</param>
-    /// <returns>The second ends of link pairs that do not exist, although their first ends exist.</returns>
+    /// <returns>The veth peers that are missing even though their first ends exist.</returns>
     public IReadOnlyList<LinkEntry> Apply(
         IReadOnlyList<KernelChange> changes,
         Func<string, NetworkNamespace> open,
@@ -95,7 +92,8 @@ internal sealed class NamespaceKernel : IDisposable
         steps.Remove([.. changes.Where(static c => c.After is null)]);
         IReadOnlyList<LinkEntry> missing = steps.Create([.. changes.Where(static c => c.After is not null)]);
 
-        // IPVS refuses connections when its last destination is disabled. If clients must wait instead, the rules for that come first.
+        // IPVS refuses connections once a service's last destination is disabled, so any rules that make clients wait must be installed
+        // first.
         bool beginsToWait = changes.Any(static c =>
             c.After is RulesEntry after && after.Rules.Where(static r => r.IsForWaiting).Except((c.Before as RulesEntry)?.Rules ?? []).Any()
         );
@@ -124,7 +122,7 @@ internal sealed class NamespaceKernel : IDisposable
 
     public bool HasLink(string name) => _links.FindLink(name) is not null;
 
-    /// <summary>Removes a link and the other end of its pair.</summary>
+    /// <summary>Removes a link along with its veth peer.</summary>
     public void RemoveLink(string name)
     {
         if (_links.FindLink(name) is { } link && IsOwned(link))
@@ -134,8 +132,8 @@ internal sealed class NamespaceKernel : IDisposable
     }
 
     /// <summary>
-    /// Removes all removable links of the owner. The kernel deletes an unused namespace only after some time. Until then, its tunnels would
-    /// block the creation of new tunnels with the same number.
+    /// Removes all of the owner's virtual links. The kernel destroys unused namespaces asynchronously, and until then their tunnels would
+    /// block new ones with the same VNI.
     /// </summary>
     public void RemoveLinks()
     {
@@ -145,7 +143,7 @@ internal sealed class NamespaceKernel : IDisposable
             batch.RemoveLink(link.Index);
         }
 
-        // Errors are ignored: the second end of a pair no longer exists after the first end was removed.
+        // Ignore errors, since removing one end of a veth pair also removes the other.
         _links.Apply(batch, new List<NetlinkFailure>());
     }
 
@@ -194,7 +192,7 @@ internal sealed class NamespaceKernel : IDisposable
         }
     }
 
-    // Runs inside the namespace, so that all requests enter it only once. Entering takes longer than most requests.
+    // Runs inside the namespace so that it is entered only once, which takes longer than most requests do.
     private List<KernelEntry> ReadInside(IReadOnlyCollection<KernelEntry> desired)
     {
         var entries = new List<KernelEntry>();
@@ -217,7 +215,7 @@ internal sealed class NamespaceKernel : IDisposable
         HashSet<IPAddress> onLoopback = [.. desired.OfType<AddressEntry>().Where(static a => a.Link == "lo").Select(static a => a.Address)];
         foreach (LinkAddress a in _links.GetAddresses())
         {
-            // Another program can create a link between the two requests.
+            // Another process may have created a link between the two requests.
             string link = names.GetValueOrDefault(a.Link, "");
             if ((links.ContainsKey(a.Link) || (link == "lo" && onLoopback.Contains(a.Address))) && !a.Address.IsIPv6LinkLocal)
             {
@@ -244,7 +242,7 @@ internal sealed class NamespaceKernel : IDisposable
                 .Select(f => new ForwardingEntry(names[f.Link], f.LinkAddress, f.Remote))
         );
 
-        // These entries do not exist as separate objects in the kernel, so they cannot be read.
+        // These entries have no kernel counterpart to read, so treat them as present.
         entries.AddRange(desired.OfType<BackendEntry>());
         ReadSettings([.. desired.OfType<SettingEntry>()], entries);
         if (desired.OfType<IpvsTimeoutEntry>().Any())
@@ -260,8 +258,8 @@ internal sealed class NamespaceKernel : IDisposable
 
         foreach (bool isIPv6 in (ReadOnlySpan<bool>)[false, true])
         {
-            // To read rules, a tool must be started, which takes longer than everything else here. Rules in the namespace of a task are
-            // read only if there are desired rules. Other rules do not matter, because the namespace ends with the task.
+            // Reading rules spawns a process, which is the slowest step here. Skip it for task namespaces with no desired rules, where any
+            // leftovers disappear with the task.
             RulesEntry? desiredRules = desired.OfType<RulesEntry>().FirstOrDefault(r => r.IsIPv6 == isIPv6);
             if ((IsOwn || _isHost || desiredRules is not null) && _rules.Read(isIPv6, desiredRules) is { } rules)
             {

@@ -3,10 +3,10 @@ using Swarm.Networking.Firewall;
 
 namespace Swarm.Networking.State;
 
-/// <summary>Reads and writes the packet filter rules of one owner in one network namespace. Not thread-safe.</summary>
+/// <summary>Reads and writes an owner's firewall rules in a network namespace. Not thread-safe.</summary>
 /// <remarks>
-/// The tools print rules in a different format than they accept. So this class applies the desired rules in an empty namespace, and
-/// compares the output of the tool for both. It does this only if a rule was changed since the last call.
+/// The firewall tools don't print rules in the form they were entered, so drift is detected by applying the desired rules in a scratch
+/// namespace and comparing the two listings. This is skipped if no rule has changed since the last call.
 /// </remarks>
 internal sealed class NamespaceRules : IDisposable
 {
@@ -23,8 +23,8 @@ internal sealed class NamespaceRules : IDisposable
 
     /// <summary>Creates an instance.</summary>
     /// <param name="ns">The network namespace. Do not dispose it while this object is in use.</param>
-    /// <param name="owner">The owner of the rules. Their tables or chains contain this name.</param>
-    /// <param name="backend">The iptables backend. Null for nftables.</param>
+    /// <param name="owner">The owner name, used in table and chain names.</param>
+    /// <param name="backend">The iptables backend, or null to use nftables.</param>
     public NamespaceRules(NetworkNamespace ns, string owner, IptablesBackend? backend)
     {
         _namespace = ns;
@@ -47,16 +47,16 @@ internal sealed class NamespaceRules : IDisposable
 
     /// <summary>Reads the current rules.</summary>
     /// <param name="isIPv6">Whether to read the IPv6 rules.</param>
-    /// <param name="desired">The desired rules. Null for none.</param>
+    /// <param name="desired">The desired rules, or null for none.</param>
     /// <returns>
-    /// The rules that were applied or that are desired, if the current rules match them. <see cref="RulesEntry.Unknown"/> if they do not
-    /// match. Null if there are no rules.
+    /// The last applied or desired rules if the kernel's match them, <see cref="RulesEntry.Unknown"/> if they differ, or null if there are
+    /// none.
     /// </returns>
     public RulesEntry? Read(bool isIPv6, RulesEntry? desired)
     {
         if (_isJustSet.Remove(isIPv6) && _applied.TryGetValue(isIPv6, out Applied? set))
         {
-            // The rules were applied immediately before this call, so it is not necessary to read them.
+            // The rules were just applied, so skip reading them back.
             return set.Entry.Rules.Count > 0 ? set.Entry : null;
         }
 
@@ -90,7 +90,7 @@ internal sealed class NamespaceRules : IDisposable
         return known.Entry.Rules.Count > 0 ? known.Entry : null;
     }
 
-    /// <summary>Replaces the rules of one address family. Each table is replaced in one step.</summary>
+    /// <summary>Replaces the rules for an address family, atomically per table.</summary>
     public void Apply(RulesEntry entry)
     {
         uint? before = _generation?.Read();
@@ -108,7 +108,7 @@ internal sealed class NamespaceRules : IDisposable
         SaveApplied(entry, before, steps);
     }
 
-    /// <summary>Removes the rules of one address family.</summary>
+    /// <summary>Removes the rules for an address family.</summary>
     public void Remove(bool isIPv6)
     {
         uint? before = _generation?.Read();
@@ -134,9 +134,8 @@ internal sealed class NamespaceRules : IDisposable
 
     private uint? Generation(bool isIPv6) => _generation is null ? _tables?[isIPv6 ? 1 : 0].Read() : _generation.Read();
 
-    // If the generation number increased only by the own changes, the rules of the other address family are still known. If it increased by
-    // more, another program changed something, so all rules are read again. Rules are also read again after each change if there is no
-    // generation number.
+    // If our changes account for the whole generation increase, the other family's cached rules are still valid. If another process also
+    // made changes, or there is no generation number, the rules must be reread.
     private void SaveApplied(RulesEntry entry, uint? before, int steps)
     {
         uint? after = before is null ? null : _generation?.Read();
@@ -150,7 +149,7 @@ internal sealed class NamespaceRules : IDisposable
         _isJustSet.Add(entry.IsIPv6);
     }
 
-    /// <summary>Reads the rules of one address family in the format of the tool. Null if there are none.</summary>
+    /// <summary>Returns an address family's rules as printed by the firewall tool, or null if there are none.</summary>
     public string? ReadText(bool isIPv6)
     {
         if (_nft is not null)
@@ -161,13 +160,11 @@ internal sealed class NamespaceRules : IDisposable
         return Iptables(isIPv6).GetState() is { Length: > 0 } told ? told : null;
     }
 
-    /// <summary>Checks whether other programs have rules for forwarded packets.</summary>
+    /// <summary>Checks whether other software has installed forwarding rules.</summary>
     public bool HasOtherForwardRules(bool isIPv6) =>
         _nft is not null ? _nft.HasOtherForwardRules(Table(new RulesEntry(isIPv6, []))) : Iptables(isIPv6).HasOtherForwardRules();
 
-    /// <summary>
-    /// Checks whether this package already restricts forwarded packets, for this owner or another one (<see cref="PacketHook.ForwardLast"/>).
-    /// </summary>
+    /// <summary>Checks whether any owner is already restricting forwarding (see <see cref="PacketHook.ForwardLast"/>).</summary>
     public bool IsForwardingRestricted(bool isIPv6) =>
         _nft is not null ? _nft.HasChainOfAnyOwner("forward-last") : Iptables(isIPv6).HasChainOfAnyOwner("FORWARD-LAST");
 
@@ -188,9 +185,9 @@ internal sealed class NamespaceRules : IDisposable
 
     private IptablesClient Iptables(bool isIPv6) => _iptables![isIPv6 ? 1 : 0];
 
-    /// <summary>The rules that were applied last.</summary>
-    /// <param name="Entry">The rules. Empty if they were removed.</param>
-    /// <param name="Text">The rules in the format of the tool. Null if this is not known, or if there are no rules.</param>
-    /// <param name="Generation">The generation number for which the rules were known to be correct.</param>
+    /// <summary>The most recently applied rules.</summary>
+    /// <param name="Entry">The rules, which are empty after a removal.</param>
+    /// <param name="Text">The firewall tool's listing, or null if it is unknown or there are no rules.</param>
+    /// <param name="Generation">The generation at which the rules were last known to be correct.</param>
     private sealed record Applied(RulesEntry Entry, string? Text, uint? Generation);
 }

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Networking.State;
 
-/// <summary>Reads and writes settings in <c>/proc/sys</c>, for the network namespace of the calling thread.</summary>
+/// <summary>Reads and writes sysctls (<c>/proc/sys</c>) in the calling thread's network namespace.</summary>
 internal static class NamespaceSettings
 {
     private const string Folder = "/proc/sys/";
@@ -11,8 +11,7 @@ internal static class NamespaceSettings
 
     /// <summary>Reads a setting.</summary>
     /// <returns>
-    /// The current setting. The desired setting if the current value is acceptable. Null if the kernel does not have the setting, although
-    /// it is required.
+    /// The desired setting if the current value satisfies it, the current setting if not, or null if a required sysctl is missing.
     /// </returns>
     public static SettingEntry? Read(SettingEntry desired)
     {
@@ -31,7 +30,7 @@ internal static class NamespaceSettings
     }
 
     /// <summary>Writes a setting.</summary>
-    /// <param name="isHost">Whether this is the host's namespace, where other connections must continue to work.</param>
+    /// <param name="isHost">Whether this is the host namespace, whose existing connectivity must be preserved.</param>
     public static void Write(SettingEntry setting, bool isHost)
     {
         if (isHost && setting.Path == ForwardingV6)
@@ -42,8 +41,7 @@ internal static class NamespaceSettings
         File.WriteAllText(Folder + setting.Path, setting.Value);
     }
 
-    // When IPv6 forwarding is enabled, the kernel ignores router advertisements and loses its default route. The value 2 for accept_ra
-    // prevents this (ip-sysctl.rst).
+    // With IPv6 forwarding on, the kernel ignores router advertisements and loses its default route unless accept_ra is 2 (ip-sysctl.rst).
     private static void KeepRouterAdvertisements()
     {
         foreach (string link in Directory.EnumerateDirectories(Folder + "net/ipv6/conf"))

@@ -33,8 +33,7 @@ internal static class NftRules
         {
             PacketRule[] rules = [.. entry.Rules.Where(r => r.Hook == hook)];
 
-            // Chains for address translation always exist, also without rules. Otherwise they would be created while connections start,
-            // which can break these connections.
+            // Keep NAT chains even when empty, because creating one later can break connections that are being established.
             bool isPermanent = nftHook.Type == "nat" && hook != PacketHook.TranslateLocalFirst;
             bool isNeededWithoutRules = isPermanent && entry.Rules.Count > 0;
             if (rules.Length > 0 || isNeededWithoutRules)
@@ -48,7 +47,7 @@ internal static class NftRules
 
     private static IEnumerable<string> Write(PacketRule[] rules, string family)
     {
-        // Marks by address use one map. So a packet does not have to pass one rule for each service.
+        // Combine per-address marks into one map, so that packets don't traverse a rule per service.
         PacketRule[] marks = [.. rules.Where(IsMarkByAddress)];
         if (marks.Length > 1)
         {
@@ -80,7 +79,7 @@ internal static class NftRules
             return false;
         }
 
-        // The destination must be the only condition of the rule.
+        // The rule must match on the destination alone.
         var destinationOnly = new PacketRule(rule.Hook, rule.Action) { Destination = rule.Destination };
         return rule == destinationOnly;
     }
@@ -130,8 +129,7 @@ internal static class NftRules
             _ => throw new NotSupportedException($"nftables does not support {action}"),
         };
 
-    // Each target gets a range of numbers as large as its weight. The number of a connection is a counter, or a hash of the client's
-    // address.
+    // Gives each target a range as wide as its weight, then selects one by a counter or a hash of the client address.
     private static string Balance(PacketAction.Redirect to, string family)
     {
         int total = 0;

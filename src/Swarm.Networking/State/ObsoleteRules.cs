@@ -5,8 +5,8 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.State;
 
 /// <summary>
-/// Removes rules that an earlier run of the program created with another tool. This can happen if a tool was installed or removed since
-/// then. The old rules would continue to redirect packets.
+/// Removes rules that a previous run created with a different firewall tool, which would otherwise keep redirecting packets. The choice of
+/// tool can change when one is installed or uninstalled.
 /// </summary>
 internal static class ObsoleteRules
 {
@@ -15,10 +15,10 @@ internal static class ObsoleteRules
     private const ushort NewTable = 0xa00;
     private const ushort TableName = 1;
 
-    /// <summary>Removes obsolete rules from a network namespace. Starts a tool only if there are rules that it can remove.</summary>
+    /// <summary>Removes obsolete rules from a network namespace, running only the tools that may have something to clean up.</summary>
     /// <param name="owner">The name of the nftables table.</param>
     /// <param name="prefix">The prefix of the iptables chains.</param>
-    /// <param name="used">The iptables backend in use. Null for nftables.</param>
+    /// <param name="used">The iptables backend in use, or null for nftables.</param>
     public static void Remove(NetworkNamespace ns, string owner, string prefix, IptablesBackend? used)
     {
         (HashSet<string> tables, bool hasLegacy) = ns.Run(static () => (Tables(), HasLegacy()));
@@ -39,7 +39,7 @@ internal static class ObsoleteRules
         }
     }
 
-    // If the tool is no longer installed, its rules cannot be removed. This is not an error.
+    // Best effort, since the tool may no longer be installed.
     private static void Try(Action work)
     {
         try

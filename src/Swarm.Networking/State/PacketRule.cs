@@ -6,7 +6,7 @@ using Swarm.Networking.Ipvs;
 
 namespace Swarm.Networking.State;
 
-/// <summary>The point at which a packet filter rule processes packets.</summary>
+/// <summary>The netfilter hook at which a rule runs.</summary>
 internal enum PacketHook
 {
     /// <summary>Processes incoming packets before connection tracking (raw PREROUTING).</summary>
@@ -15,19 +15,19 @@ internal enum PacketHook
     /// <summary>Marks incoming packets (mangle PREROUTING).</summary>
     MarkArriving,
 
-    /// <summary>Marks packets to this namespace (mangle INPUT). IPVS processes them afterwards.</summary>
+    /// <summary>Marks packets addressed to this namespace before IPVS sees them (mangle INPUT).</summary>
     MarkInput,
 
     /// <summary>Translates the destination of incoming packets (nat PREROUTING).</summary>
     TranslateArriving,
 
-    /// <summary>Translates the destination of packets from this namespace (nat OUTPUT).</summary>
+    /// <summary>Translates the destination of locally generated packets (nat OUTPUT).</summary>
     TranslateLocal,
 
-    /// <summary>Translates the destination of packets from this namespace before the rules of other programs (nat OUTPUT).</summary>
+    /// <summary>Translates the destination of locally generated packets ahead of other software's rules (nat OUTPUT).</summary>
     TranslateLocalFirst,
 
-    /// <summary>Changes outgoing packets after IPVS (mangle POSTROUTING). Only for nftables.</summary>
+    /// <summary>Modifies outgoing packets after IPVS (mangle POSTROUTING). Requires nftables.</summary>
     Leaving,
 
     /// <summary>Translates the source of outgoing packets (nat POSTROUTING).</summary>
@@ -36,17 +36,17 @@ internal enum PacketHook
     /// <summary>Filters forwarded packets (filter FORWARD).</summary>
     Forward,
 
-    /// <summary>Filters forwarded packets after the rules of other programs (the end of filter FORWARD).</summary>
+    /// <summary>Filters forwarded packets after other software's rules (end of filter FORWARD).</summary>
     ForwardLast,
 
-    /// <summary>Filters packets to this namespace (filter INPUT).</summary>
+    /// <summary>Filters packets addressed to this namespace (filter INPUT).</summary>
     Input,
 }
 
 /// <summary>
-/// A packet filter rule that can be converted to iptables and nftables. Properties that are null, 0 or "" match all packets.
+/// A firewall rule that can be rendered for either iptables or nftables. Properties left null, 0 or empty match any packet.
 /// </summary>
-/// <param name="Hook">The point at which the rule processes packets.</param>
+/// <param name="Hook">The hook at which the rule runs.</param>
 /// <param name="Action">The action for matching packets.</param>
 internal sealed record PacketRule(PacketHook Hook, PacketAction Action)
 {
@@ -54,7 +54,7 @@ internal sealed record PacketRule(PacketHook Hook, PacketAction Action)
 
     public string Out { get; init; } = "";
 
-    /// <summary>Whether the rule matches packets that leave through another link than <see cref="Out"/>.</summary>
+    /// <summary>Whether to match packets leaving through any link other than <see cref="Out"/>.</summary>
     public bool IsOutNegated { get; init; }
 
     public IPNetwork? Source { get; init; }
@@ -63,50 +63,52 @@ internal sealed record PacketRule(PacketHook Hook, PacketAction Action)
 
     public IpvsProtocol Protocol { get; init; }
 
-    /// <summary>The destination port. 0 matches all ports.</summary>
+    /// <summary>The destination port, or 0 for any.</summary>
     public ushort Port { get; init; }
 
-    /// <summary>The source port. 0 matches all ports.</summary>
+    /// <summary>The source port, or 0 for any.</summary>
     public ushort SourcePort { get; init; }
 
     public bool IsDestinationLocal { get; init; }
 
     public bool IsSourceLocal { get; init; }
 
-    /// <summary>The required mark: its value, the bits that are compared, and whether the rule matches all other marks instead.</summary>
+    /// <summary>The mark to match: its value, its mask, and whether to negate the match.</summary>
     public (uint Value, uint Mask, bool IsOther)? Mark { get; init; }
 
     /// <summary>Whether the rule matches only connections whose destination was translated.</summary>
     public bool IsTranslated { get; init; }
 
-    /// <summary>Whether the rule matches only the first packets of connections, before there was a reply.</summary>
+    /// <summary>Whether to match only connections that have not yet seen a reply (conntrack state NEW).</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>Whether the rule lets clients wait for a task. It must exist before the last task gets no connections.</summary>
+    /// <summary>
+    /// Whether the rule stalls clients until a task is available. It must be installed before the last task stops accepting connections.
+    /// </summary>
     public bool IsForWaiting { get; init; }
 }
 
-/// <summary>The action of a rule for matching packets.</summary>
+/// <summary>The action that a rule takes on matching packets.</summary>
 internal abstract record PacketAction
 {
-    /// <summary>The bit in the mark of a packet that the host may forward.</summary>
+    /// <summary>The mark bit that allows the host to forward a packet.</summary>
     public const uint ForwardedMark = 0x4000_0000;
 
-    /// <summary>Accepts the packet. Later rules at the same point do not see it.</summary>
+    /// <summary>Accepts the packet, skipping the remaining rules on this hook.</summary>
     public sealed record Accept : PacketAction;
 
     /// <summary>
-    /// Accepts a forwarded packet. With nftables, later chains still see the packet. So it also gets <see cref="ForwardedMark"/>.
+    /// Accepts a forwarded packet. With nftables, also sets <see cref="ForwardedMark"/>, because later chains still see the packet.
     /// </summary>
     public sealed record AcceptForwarded : PacketAction;
 
     public sealed record Drop : PacketAction;
 
     /// <summary>
-    /// Sends a text to the <see cref="Firewall.PacketLog"/> of the namespace, at most <see cref="MaxPerSecond"/> times per second. Later rules
-    /// still see the packet.
+    /// Logs a message to the namespace's <see cref="Firewall.PacketLog"/>, at most <see cref="MaxPerSecond"/> times per second, and
+    /// continues with the next rule.
     /// </summary>
-    /// <param name="Text">Up to 63 characters, without spaces and quotes.</param>
+    /// <param name="Text">The log prefix, up to 63 characters with no spaces or quotes.</param>
     public sealed record Report(string Text) : PacketAction
     {
         public const int MaxPerSecond = 2;
@@ -114,12 +116,12 @@ internal abstract record PacketAction
 
     public sealed record SetMark(uint Mark) : PacketAction;
 
-    /// <summary>More matches and an action in the format of <c>nft</c>. Only nftables supports this.</summary>
+    /// <summary>Additional matches and an action in raw <c>nft</c> syntax. Requires nftables.</summary>
     public sealed record Statement(string Text) : PacketAction;
 
-    /// <summary>Redirects the connection to one of several targets, according to their weights.</summary>
-    /// <param name="Targets">The targets. Weights must be greater than 0. If the port is 0, the destination port does not change.</param>
-    /// <param name="IsSticky">Whether a client keeps its target while the targets do not change. Only nftables supports this.</param>
+    /// <summary>Redirects the connection to one of several weighted targets (DNAT).</summary>
+    /// <param name="Targets">The targets, each with a positive weight. Port 0 keeps the original destination port.</param>
+    /// <param name="IsSticky">Whether a client sticks to one target as long as the target list is unchanged. Requires nftables.</param>
     public sealed record Redirect(IReadOnlyList<PacketTarget> Targets, bool IsSticky = false) : PacketAction
     {
         public bool Equals(Redirect? other) => other is not null && IsSticky == other.IsSticky && Targets.SequenceEqual(other.Targets);
@@ -127,18 +129,18 @@ internal abstract record PacketAction
         public override int GetHashCode() => Targets.Count;
     }
 
-    /// <summary>Translates the source of the connection.</summary>
-    /// <param name="Address">The new source address. Null for the address of the outgoing link.</param>
-    /// <param name="Port">The new source port. If it is 0, the source port does not change.</param>
+    /// <summary>Applies source NAT to the connection.</summary>
+    /// <param name="Address">The new source address, or null to use the outgoing link's address.</param>
+    /// <param name="Port">The new source port, or 0 to keep the original.</param>
     public sealed record TranslateSource(IPAddress? Address, ushort Port = 0) : PacketAction;
 }
 
-/// <summary>A target of a redirected connection.</summary>
-/// <param name="Port">The port. If it is 0, the destination port does not change.</param>
-/// <param name="Weight">The share of connections, greater than 0.</param>
+/// <summary>A destination for redirected connections.</summary>
+/// <param name="Port">The new destination port, or 0 to keep the original.</param>
+/// <param name="Weight">The relative weight, which must be positive.</param>
 internal readonly record struct PacketTarget(IPAddress Address, ushort Port, int Weight);
 
-/// <summary>The parts of the text of a rule that are the same for nftables and iptables.</summary>
+/// <summary>Rule formatting helpers shared by nftables and iptables.</summary>
 internal static class RuleText
 {
     public static string Target(IPAddress? address, ushort port) =>

@@ -7,9 +7,8 @@ using Swarm.Networking.Ipvs;
 namespace Swarm.Networking.State;
 
 /// <summary>
-/// Deletes tracked connections that do not match the current rules. The packet filter applies rules only to the first packet of a
-/// connection. UDP clients often use the same port for a long time, so without deletion they would not notice new rules. TCP clients repeat
-/// the first packet if there is no reply, and must then get another task.
+/// Deletes conntrack entries that no longer match the rules. NAT rules see only a connection's first packet, so a UDP client that keeps its
+/// port would never pick up a change, and TCP SYN retransmissions would keep going to a removed task.
 /// </summary>
 internal static class StaleConnections
 {
@@ -23,7 +22,7 @@ internal static class StaleConnections
         }
     }
 
-    /// <summary>Deletes connections that started before there was a redirect rule for them.</summary>
+    /// <summary>Deletes UDP flows that predate their redirect rule.</summary>
     public static void Delete(NetworkNamespace ns, RulesEntry? before, RulesEntry after)
     {
         (ushort Port, IPNetwork? Destination)[] added = [.. GetRedirects(after).Except(GetRedirects(before))];
@@ -32,7 +31,7 @@ internal static class StaleConnections
             return;
         }
 
-        // Connections without a redirect end at this host, so their reply source is the original destination.
+        // In a flow that wasn't redirected, the reply source equals the original destination.
         using ConntrackClient connections = ns.Run(static () => new ConntrackClient());
         IEnumerable<IPEndPoint> unanswered = connections
             .GetConnections()

@@ -6,15 +6,17 @@ using Swarm.Agent;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Lets an application start without its node. Only for other Swarm packages.</summary>
+/// <summary>Lets an application start without running a node. Intended for use by other Swarm packages only.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ApplicationWithoutNode
 {
-    /// <summary>Changes the services, before or after <c>AddSwarmNode</c>. Each call that needs the node then throws an error with a text.</summary>
+    /// <summary>
+    /// Disables the node, so that any call that needs it throws with the given message. Can be called before or after <c>AddSwarmNode</c>.
+    /// </summary>
     public static void Configure(IServiceCollection services, string error) =>
         Configure(services, new InspectionTool("test") { Error = error });
 
-    // The application can run at the same time, and has the lock of the state directory.
+    // Uses in-memory stores, because a running instance of the application may hold the state directory lock.
     internal static void Configure(IServiceCollection services, InspectionTool tool)
     {
         services.AddSingleton(tool);

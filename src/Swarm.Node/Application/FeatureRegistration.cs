@@ -7,12 +7,12 @@ namespace Swarm.Hosting;
 /// <summary>Adds features to a host.</summary>
 internal static class FeatureRegistration
 {
-    /// <summary>Adds a feature that is a reason to run a node, also without tasks.</summary>
+    /// <summary>Adds a feature that needs a running node even if the application defines no tasks.</summary>
     public static ISwarmBuilder AddFeature(this ISwarmBuilder builder, Func<IServiceProvider, HostFeature> create)
     {
         builder.Services.AddSingleton(create);
 
-        // The scheduler takes a node that names no executor for a Docker Engine, and would send it containers.
+        // The scheduler assumes that a node with no declared executor is a Docker Engine and would assign containers to it.
         return builder.UseInProcessExecutor(static _ => { });
     }
 }

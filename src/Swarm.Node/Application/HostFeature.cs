@@ -29,7 +29,9 @@ public abstract class HostFeature
     /// <summary>Runs once the node has started, which can be before the host starts. An exception fails the host's startup.</summary>
     public virtual Task OnNodeStartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Returns why a starting host is not ready yet, or null if it is. Must not block. An exception means not ready.</summary>
+    /// <summary>
+    /// Returns the reason a starting host is not yet ready, or null if it is ready. Must not block. An exception counts as not ready.
+    /// </summary>
     public virtual string? FindStartProblem() => null;
 
     /// <summary>Runs once, as soon as shutdown begins. Stop accepting new work here.</summary>
@@ -52,7 +54,7 @@ public abstract class HostFeature
     /// <summary>Runs when the node and all hosted services have started.</summary>
     internal virtual Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Runs after each later start of the manager part, in the node's mailbox.</summary>
+    /// <summary>Runs on the node's mailbox whenever its manager starts after initial startup, such as on promotion.</summary>
     internal virtual void OnPromoted() { }
 
     internal IReadOnlyList<FeatureProblem> CheckHealth(ILogger logger)

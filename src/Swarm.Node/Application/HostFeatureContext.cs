@@ -8,7 +8,9 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>A <see cref="HostFeature"/>'s access to its node. <c>AddHostFeature</c> registers it as a singleton. Thread-safe.</summary>
+/// <summary>
+/// Gives a <see cref="HostFeature"/> access to its node. <c>AddHostFeature</c> registers it as a singleton. This type is thread-safe.
+/// </summary>
 [Experimental("SWARM001")]
 public sealed class HostFeatureContext
 {
@@ -28,17 +30,21 @@ public sealed class HostFeatureContext
         Loggers = services.GetRequiredService<DeferredLoggerFactory>();
     }
 
-    /// <summary>Gets a logger factory that is safe to use in vital mailboxes, because a slow log sink cannot block them.</summary>
+    /// <summary>Gets a logger factory that never blocks on a slow log sink, making it safe to use in latency-critical mailboxes.</summary>
     public ILoggerFactory Loggers { get; }
 
     /// <summary>Gets the latest load sample. The node takes one every second.</summary>
     /// <remarks>An idle single node stops sampling. Reading this property returns its last sample and resumes sampling.</remarks>
     public HostLoad Load => _node.Life.Load.Current;
 
-    /// <summary>Gets the time allowed for the whole shutdown, from <see cref="HostFeature.BeginStop"/>. Null if unlimited.</summary>
+    /// <summary>
+    /// Gets the total time allowed for shutdown, measured from <see cref="HostFeature.BeginStop"/>, or null if unlimited.
+    /// </summary>
     public TimeSpan? ShutdownTimeout => _stopTimes.Timeout;
 
-    /// <summary>Gets how much of <see cref="ShutdownTimeout"/> draining should use at most, so other services can still stop.</summary>
+    /// <summary>
+    /// Gets the portion of <see cref="ShutdownTimeout"/> available for draining, which leaves other services time to stop.
+    /// </summary>
     public TimeSpan? DrainTimeout => _stopTimes.DrainTimeout;
 
     /// <summary>Gets whether this node's storage is ephemeral and managers are missing, so a crash could lose the cluster state.</summary>
@@ -47,7 +53,10 @@ public sealed class HostFeatureContext
         && _node.StatusWithoutFeatures is { ExpectedManagers: > 1 } status
         && status.Managers.Count - status.MissingManagers.Count < status.ExpectedManagers;
 
-    /// <summary>Gets whether the cluster has stopped in favor of another one among its peers. The node's health already says so.</summary>
+    /// <summary>
+    /// Gets whether this cluster has stopped in favor of another cluster found among its peers. The node's health check already reports
+    /// this.
+    /// </summary>
     public bool IsClusterSuperseded => _node.Context.State.OtherCluster is { Wins: true };
 
     /// <summary>Starts the node if necessary, so that the application can use a feature before the host has started.</summary>
@@ -58,19 +67,23 @@ public sealed class HostFeatureContext
     /// <summary>Returns <see cref="Load"/>, first taking a sample if one is overdue because the process was just paused.</summary>
     public HostLoad RefreshLoad() => _node.Life.Load.Refresh();
 
-    /// <summary>Checks whether a feature can stop its timers because this node is the whole cluster, and arranges to wake it.</summary>
+    /// <summary>
+    /// Checks whether a feature can pause its timers because this is a single-node cluster and, if so, registers a wake-up callback.
+    /// </summary>
     /// <param name="wake">
     /// Called once, just before the next commit becomes visible or the manager stops, and therefore before a second node is admitted. It
     /// can run on the store's thread, so it must not block or throw. Pass the same method each time: equal delegates are registered once.
     /// </param>
-    /// <returns>True if <paramref name="wake"/> is registered. False if the node is not alone, not ready or not leading.</returns>
+    /// <returns>
+    /// True if <paramref name="wake"/> was registered; false if there are other nodes, or this node is not ready or not the leader.
+    /// </returns>
     public bool TrySleep(Action wake)
     {
         ArgumentNullException.ThrowIfNull(wake);
         return _node.Context.Quiescence.TrySleep(wake);
     }
 
-    /// <summary>Gets a feature of the manager in this process. Null if no manager is running here, or it lacks the feature.</summary>
+    /// <summary>Gets a feature of the in-process manager, or null if no manager is running here or it lacks the feature.</summary>
     [Experimental("SWARM001")]
     public T? FindManagerFeature<T>()
         where T : ManagerFeature => _node.Manager?.FindFeature<T>();
@@ -80,7 +93,9 @@ public sealed class HostFeatureContext
     /// <see cref="ManagerFeature.VitalMethods"/> do not need the thread pool. Dispose the connection when done.
     /// </summary>
     /// <param name="failures">The number of failed attempts so far, 0 or more. Each increment selects the next remote manager.</param>
-    /// <exception cref="SwarmException">Unavailable: the node has failed, is not in a cluster, or knows no running manager.</exception>
+    /// <exception cref="SwarmException">
+    /// The node has failed, is not in a cluster, or knows of no running manager (<c>Unavailable</c>).
+    /// </exception>
     [Experimental("SWARM001")]
     public IRpcConnection Connect(int failures)
     {
@@ -106,7 +121,9 @@ public sealed class HostFeatureContext
         return _node.Life.Router.IsOutdated(connection);
     }
 
-    /// <summary>Reads the lines that <see cref="SaveState"/> last saved under a name, or none. Blocks on disk I/O.</summary>
+    /// <summary>
+    /// Reads the lines last saved under a name by <see cref="SaveState"/>, or an empty list if there are none. Blocks on disk I/O.
+    /// </summary>
     /// <exception cref="ArgumentException">The name is invalid.</exception>
     /// <exception cref="SwarmException">The state directory cannot be read.</exception>
     public IReadOnlyList<string> LoadState(string name)
@@ -118,7 +135,9 @@ public sealed class HostFeatureContext
         }
     }
 
-    /// <summary>Atomically saves a few lines on this node, unencrypted, until it leaves its cluster. Blocks on disk I/O.</summary>
+    /// <summary>
+    /// Atomically saves a small amount of local state, which is kept unencrypted until the node leaves its cluster. Blocks on disk I/O.
+    /// </summary>
     /// <param name="name">1 to 63 lowercase ASCII letters, digits or hyphens. All features share these names, so use a prefix.</param>
     /// <param name="lines">Lines without line feeds or surrounding white space. At most 65,536 characters, including separators.</param>
     /// <exception cref="ArgumentException">The name or the lines are invalid.</exception>

@@ -6,17 +6,17 @@ using Swarm.Core;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Waits for a host whose services have started. Only for other Swarm packages.</summary>
+/// <summary>Waits for a started host to become ready. Intended for use by other Swarm packages only.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class HostReadiness
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Waits until the node can run tasks, and its host features are ready.</summary>
-    /// <param name="services">The services of the application.</param>
+    /// <summary>Waits until the node can run tasks and its host features are ready.</summary>
+    /// <param name="services">The application's services.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>Completes when the host is ready.</returns>
-    /// <exception cref="SwarmException">The host is not ready in time.</exception>
+    /// <returns>A task that completes when the host is ready.</returns>
+    /// <exception cref="SwarmException">The host did not become ready within the start timeout.</exception>
     public static async Task WaitAsync(IServiceProvider services, CancellationToken cancellationToken)
     {
         SwarmNode node = services.GetRequiredService<SwarmNode>();

@@ -29,9 +29,9 @@ public static class HostedWork
     /// Creates, starts, stops and disposes a hosted service. A <see cref="BackgroundService"/> runs until its <c>ExecuteAsync</c> returns;
     /// any other service runs until the token is canceled.
     /// </summary>
-    /// <param name="scope">The services of a scope dedicated to this run. The caller disposes it.</param>
+    /// <param name="scope">The service provider for a scope dedicated to this run. The caller disposes the scope.</param>
     /// <param name="context">The context to inject in that scope.</param>
-    /// <param name="onStarted">Receives the service once it has started. Can be null.</param>
+    /// <param name="onStarted">An optional callback that receives the service once it has started.</param>
     /// <param name="stop">Asks the service to stop.</param>
     /// <returns>A task that completes once the service is disposed. It carries the service's exception, which is not logged.</returns>
     /// <exception cref="InvalidOperationException">The context type was not registered with <see cref="AddContext"/>.</exception>
@@ -61,11 +61,12 @@ public static class HostedWork
     {
         T service = ActivatorUtilities.CreateInstance<T>(services);
 
-        // The callbacks of a token run in reverse order. So those of the service run on the thread that cancels, and not in its StopAsync.
+        // Cancellation callbacks run in reverse order. Register this one first, so that the service's callbacks run on the canceling thread
+        // rather than inside its StopAsync.
         var mustStop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         CancellationTokenRegistration registration = stop.Register(() => mustStop.TrySetResult());
 
-        // A background service runs on the thread pool. So it can continue after its node, but not after its host.
+        // A background service runs on the thread pool and can outlive its node, so also cancel it when the host stops.
 
 #pragma warning disable CA2000 // The source has no timer.
         var end = new CancellationTokenSource();
@@ -85,7 +86,7 @@ public static class HostedWork
             }
             finally
             {
-                // Dispose would keep a thread until the callbacks have ended. So would that of a linked source.
+                // Disposing a registration, or a linked token source, would block until running callbacks complete.
                 registration.Unregister();
                 onStop.Unregister();
                 onHostStopped.Unregister();
@@ -107,7 +108,7 @@ public static class HostedWork
         }
     }
 
-    // After an exception in StartAsync or StopAsync, ExecuteAsync can still run. Its successor must not start before its end.
+    // ExecuteAsync may still be running if StartAsync or StopAsync threw. Wait for it so that it can't overlap the next instance.
     private static async Task StopRemainingWorkAsync(IHostedService service, CancellationTokenSource end)
     {
         if (service is not BackgroundService { ExecuteTask: { IsCompleted: false } remaining })
@@ -138,11 +139,11 @@ public static class HostedWork
         onStarted?.Invoke(service);
         Task ended = (service as BackgroundService)?.ExecuteTask ?? mustStop.Task;
 
-        // Task.WhenAny would continue on the thread pool, where a simulation cannot follow.
+        // Task.WhenAny would resume on the thread pool, escaping deterministic simulation.
         ended.GetAwaiter().OnCompleted(() => mustStop.TrySetResult());
         await mustStop.Task;
 
-        // A host also calls this method after the work has ended. The token would only end the wait for the work.
+        // Like the Generic Host, call StopAsync even if the work has completed. Passing a token would only abandon the wait.
         await service.StopAsync(CancellationToken.None);
         await ended;
     }

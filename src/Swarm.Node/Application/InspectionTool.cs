@@ -4,21 +4,23 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>A tool that runs the program of an application only to read its services. The application then has no node.</summary>
-/// <param name="Name">The name of its entry assembly.</param>
+/// <summary>
+/// A design-time tool that runs an application's entry point only to inspect its services. No node is started under such a tool.
+/// </summary>
+/// <param name="Name">The tool's entry assembly name.</param>
 internal sealed record InspectionTool(string Name)
 {
-    // The generators of OpenAPI documents of ASP.NET Core, Swashbuckle and NSwag, and the tools of Entity Framework Core.
+    // The ASP.NET Core, Swashbuckle and NSwag OpenAPI generators, and the Entity Framework Core tools.
     private static readonly string[] Names = ["GetDocument.Insider", "dotnet-swagger", "NSwag.AspNetCore.Launcher", "ef", "efbundle"];
 
-    /// <summary>Gets the error of a call that needs the node. Null: the one for tools.</summary>
+    /// <summary>Gets the error message for calls that need the node, or null to use the default message.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Finds the tool that has started this process. Null if there is none.</summary>
+    /// <summary>Returns the tool that started this process, or null if there is none.</summary>
     public static InspectionTool? Find() =>
         Assembly.GetEntryAssembly()?.GetName().Name is { } name && Names.Contains(name) ? new(name) : null;
 
-    /// <summary>Removes the options that the machine of a build need not have.</summary>
+    /// <summary>Clears the options that may not be valid on a build machine.</summary>
     public static void Simplify(SwarmNodeOptions options)
     {
         options.Peers = [];

@@ -7,15 +7,18 @@ using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Hosting;
 
-/// <summary>The web server of an application. A stop of the host before the start of this server is not an error.</summary>
+/// <summary>Wraps the application's web server so that shutting down before it has started is not an error.</summary>
 /// <remarks>
-/// A host starts its web server last, also if it was stopped while the node started. Kestrel then throws, and the program would crash.
+/// The host starts its web server last, even if shutdown was requested while the node was starting. Kestrel then throws, which would crash
+/// the application.
 /// </remarks>
 internal sealed class StoppableWebServer(IServer kestrel, IHostApplicationLifetime lifetime) : IServer
 {
     public IFeatureCollection Features => kestrel.Features;
 
-    /// <summary>Puts this class around Kestrel. Other servers stay as they are, because tests cast them to their types.</summary>
+    /// <summary>
+    /// Wraps the registered server if it is Kestrel. Other servers are left alone, because tests cast them to their concrete types.
+    /// </summary>
     public static void AddTo(IServiceCollection services)
     {
         ServiceDescriptor? server = services.LastOrDefault(static s => s.ServiceType == typeof(IServer) && !s.IsKeyedService);
@@ -39,7 +42,7 @@ internal sealed class StoppableWebServer(IServer kestrel, IHostApplicationLifeti
         }
         catch (OperationCanceledException) when (lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            // The host stops its services next.
+            // The host is shutting down, so cancellation is expected.
         }
     }
 
@@ -47,6 +50,6 @@ internal sealed class StoppableWebServer(IServer kestrel, IHostApplicationLifeti
 
     public void Dispose()
     {
-        // The service provider has created Kestrel, and disposes it.
+        // The service provider owns and disposes Kestrel.
     }
 }

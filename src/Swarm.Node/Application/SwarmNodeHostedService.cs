@@ -9,10 +9,10 @@ namespace Swarm.Hosting;
 
 /// <summary>Starts and stops the node and each <see cref="HostFeature"/> with the host.</summary>
 /// <remarks>
-/// A host starts its services one after the other, and its web server last. So in a web application, a node that needs other machines
-/// continues its start in the background. The host waits for the rest in <see cref="StartedAsync"/>.
-/// The order of registration does not matter: the first call of the application starts the node, work ends before the first service stops, and
-/// the node stops after the last one. docs/explanations/start-and-stop.md has the whole order. Thread-safe.
+/// The host starts services sequentially and the web server last, so in a web application, a node that is waiting for other machines keeps
+/// starting in the background and is awaited in <see cref="StartedAsync"/>. Registration order does not matter: the node starts on first
+/// use, work drains before the first service stops, and the node stops after the last. See docs/explanations/start-and-stop.md for the full
+/// sequence. This type is thread-safe.
 /// </remarks>
 #pragma warning disable CA2213 // The host can cancel the token after it has disposed its services. The source has no timer.
 internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDisposable
@@ -45,8 +45,8 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
         node.Attach(_features);
     }
 
-    /// <summary>Starts the node, unless this has happened.</summary>
-    /// <returns>Completes when the node runs.</returns>
+    /// <summary>Starts the node if it has not already been started.</summary>
+    /// <returns>A task that completes when the node is running.</returns>
     public Task StartNodeOnce()
     {
         lock (_gate)
@@ -80,7 +80,7 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
         }
     }
 
-    // Work can need each of the other services.
+    // Drain before any hosted service stops, since running work may depend on any of them.
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         BeginStop();
@@ -97,19 +97,19 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
     {
         await StopAllAsync(static (feature, token) => feature.StopAsync(token), cancellationToken);
 
-        // Each task has its grace period, and the agent has a total limit. So the timeout of the host is not needed here.
+        // The host's timeout isn't needed, because each task has a grace period and the agent enforces an overall limit.
         await _node.StopAsync(CancellationToken.None);
         Interlocked.Exchange(ref _stopFailure, null)?.Throw();
     }
 
-    // A host is not stopped if its start has failed, or if the program only took a lock.
+    // A host can be disposed without being stopped, if startup failed or the application only used it to take a lock.
     public async ValueTask DisposeAsync()
     {
         BeginStop();
         await StopAllAsync(static (feature, token) => feature.StopAsync(token), new CancellationToken(canceled: true));
     }
 
-    // All features begin at once, so the order of their registration does not matter.
+    // Calls all features concurrently, so that registration order doesn't matter.
     private async Task CallAllAsync(Func<HostFeature, Task> call)
     {
         foreach (Task task in Array.ConvertAll(_features, call.Invoke))
@@ -188,7 +188,7 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
         }
         catch (OperationCanceledException) when (_lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            // A node can wait for its cluster for a long time. A stop during this time is not an error of the host.
+            // A node may wait a long time for its cluster. Shutting down in the meantime is not an error.
             HostingLog.StartCanceled(_node.Context.Logger);
         }
     }

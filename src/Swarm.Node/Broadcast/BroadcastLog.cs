@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Hosting;
 
-/// <summary>Log messages of the broadcast. Event ids and names are part of the public contract.</summary>
+/// <summary>Broadcast log messages. Event IDs and names are part of the public contract.</summary>
 internal static partial class BroadcastLog
 {
     [LoggerMessage(EventId = 56, Level = LogLevel.Warning, Message = "{Problem}")]

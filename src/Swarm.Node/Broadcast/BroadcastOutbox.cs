@@ -5,7 +5,10 @@ using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 
 namespace Swarm.Hosting;
 
-/// <summary>Numbers the messages of this process, and keeps the last ones, so that it can repeat them through another relay. Thread-safe.</summary>
+/// <summary>
+/// Assigns sequence numbers to outgoing messages and buffers recent ones so that they can be resent through another relay. This type is
+/// thread-safe.
+/// </summary>
 /// <param name="sender">Identifies the process.</param>
 /// <param name="clock">Reads a monotonic clock.</param>
 internal sealed class BroadcastOutbox(string sender, Func<TimeSpan> clock)
@@ -48,7 +51,9 @@ internal sealed class BroadcastOutbox(string sender, Func<TimeSpan> clock)
         }
     }
 
-    /// <summary>Gets how long a caller waits after a message. This is the generic cell rate algorithm of ITU-T I.371.</summary>
+    /// <summary>
+    /// Gets how long a publisher should wait after sending a message, using the generic cell rate algorithm (ITU-T I.371).
+    /// </summary>
     public TimeSpan GetPause(int bytes)
     {
         lock (_gate)
@@ -60,8 +65,10 @@ internal sealed class BroadcastOutbox(string sender, Func<TimeSpan> clock)
         }
     }
 
-    /// <summary>Reads the next batches. A reader that has missed the last ones gets an empty batch, which shows this to the receivers.</summary>
-    /// <returns>The index after them.</returns>
+    /// <summary>
+    /// Reads the next batches. If all unread batches have been evicted, adds an empty one so that receivers can detect the gap.
+    /// </summary>
+    /// <returns>The index to read from next.</returns>
     public long Read(long index, ICollection<BroadcastBatch> batches)
     {
         lock (_gate)

@@ -6,11 +6,14 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Registers the broadcast for the backplanes, which have no <see cref="ISwarmBuilder"/>. Only for other Swarm packages.</summary>
+/// <summary>
+/// Registers broadcast services for backplanes, which have no access to an <see cref="ISwarmBuilder"/>. Intended for use by other Swarm
+/// packages only.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class BroadcastRegistration
 {
-    /// <summary>Adds <see cref="IClusterBroadcast"/>, before or after <c>AddSwarmNode</c>.</summary>
+    /// <summary>Registers <see cref="IClusterBroadcast"/>. Can be called before or after <c>AddSwarmNode</c>.</summary>
     public static IServiceCollection AddTo(IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -28,7 +31,7 @@ public static class BroadcastRegistration
         return services;
     }
 
-    // Without a node, only the check of options runs at the start.
+    // A placeholder options type used to report a missing node, since only options validation runs at startup without one.
     private sealed class NodeCheck;
 
     private sealed record Builder(IServiceCollection Services) : ISwarmBuilder;

@@ -10,8 +10,8 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Receives from the relays of all managers, and publishes through one of them. <see cref="Publish"/>, <see cref="Subscriptions"/> and the
-/// members of the feature are thread-safe. The others belong to its mailbox.
+/// Receives broadcasts from every manager's relay and publishes through one of them. <see cref="Publish"/>, <see cref="Subscriptions"/> and
+/// the <c>HostFeature</c> overrides are thread-safe. Other members must be used on the runner's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // The stop disposes the timer.
 internal sealed class BroadcastRunner : HostFeature
@@ -19,7 +19,7 @@ internal sealed class BroadcastRunner : HostFeature
 {
     public const string NeedsNode = "The broadcast and its backplanes need a node. Call AddSwarmNode, too.";
 
-    // The other hosts need some time to learn of a new manager.
+    // Gives other hosts time to discover a new manager before it publishes through its local relay.
     private static readonly TimeSpan OwnRelayDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxTimeWithoutRelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
@@ -69,7 +69,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     public TimeSpan Now => Mailbox.Time.GetElapsedTime(_started);
 
-    /// <summary>Gets the number of open calls that this process has lost.</summary>
+    /// <summary>Gets the number of established relay streams that this process has lost.</summary>
     public long Epoch { get; private set; }
 
     public bool IsEnding => _isEnding;
@@ -140,7 +140,9 @@ internal sealed class BroadcastRunner : HostFeature
 
     public IRpcConnection Connect(string address) => _node.Life.Router.ConnectTo(address);
 
-    /// <summary>Checks whether a relay gets the messages. At the end all do, because each of them can be the next to stop.</summary>
+    /// <summary>
+    /// Checks whether to publish through a relay. During shutdown all relays are used, because any of them may stop next.
+    /// </summary>
     public bool PublishesThrough(RelayLink link) => link == _publisher || _isEnding;
 
     public void Receive(RelayResponse response)
@@ -187,8 +189,8 @@ internal sealed class BroadcastRunner : HostFeature
         _links.ForEach(static link => link.Send());
     }
 
-    /// <param name="link">The link whose call has ended.</param>
-    /// <param name="relay">The id of the relay. Null if it has never responded to this call.</param>
+    /// <param name="link">The link whose stream has closed.</param>
+    /// <param name="relay">The relay ID, or null if the relay never responded on this stream.</param>
     public void OnClosed(RelayLink link, string? relay)
     {
         StayAwake();
@@ -328,7 +330,7 @@ internal sealed class BroadcastRunner : HostFeature
             return $"broadcasts are taking a detour: {DescribeUnreachable(down)}";
         }
 
-        // The node's own health already reports the managers that the whole cluster has lost.
+        // The node's health check already reports managers that are unreachable cluster-wide.
         down.RemoveAll(link =>
             _node.Life.Managers.Missing.Contains(link.Address) || !_node.Life.Managers.Addresses.Values.Contains(link.Address)
         );
@@ -340,7 +342,7 @@ internal sealed class BroadcastRunner : HostFeature
         IEnumerable<string> others = _node.Life.Managers.Others;
         List<string> wanted = [.. _node.Manager is null ? others : others.Prepend("")];
 
-        // A manager that leaves can still have messages for this host. It ends the call itself.
+        // Keep open links, since a departing manager may still have messages for this host and will close the stream itself.
         foreach (RelayLink former in _links.FindAll(link => link.OpenSince is null && !wanted.Contains(link.Address)))
         {
             former.Close();
@@ -350,7 +352,7 @@ internal sealed class BroadcastRunner : HostFeature
         _links.AddRange([.. wanted.Except(_links.Select(static link => link.Address)).Select(address => new RelayLink(this, address))]);
     }
 
-    // The own relay saves one hop. Otherwise a host stays where it is, because each change repeats its last messages.
+    // Prefer the local relay, which saves a hop. Otherwise keep the current one, because switching resends recent messages.
     private void SelectPublisher()
     {
         RelayLink? own = _links.Find(link => link.IsOwn && Now - link.OpenSince >= OwnRelayDelay);
@@ -373,7 +375,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     private void EndIfDone()
     {
-        // If another host has everything, the stop does not wait for a manager that may be off.
+        // Once a remote relay has all our messages, don't delay shutdown for a manager that may be down.
         bool isHandedOver = _links.Exists(static link => link is { HasEnded: true, IsOwn: false });
         bool isWaiting = IsConnected || (!isHandedOver && _links.Exists(static link => link is { HasEnded: false, Failures: < 2 }));
         if (_isEnding && (!isWaiting || Now >= _stopBy))

@@ -5,28 +5,28 @@ using System.Text.Json.Serialization.Metadata;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Tells all hosts something, now. Nothing is stored, and it needs no quorum. Dependency injection provides this interface after
-/// <c>AddBroadcast</c>. Thread-safe.
+/// Provides best-effort, cluster-wide publish/subscribe. Messages are not persisted, and no quorum is required. Call <c>AddBroadcast</c> to
+/// register this service. Implementations are thread-safe.
 /// </summary>
-/// <remarks>The name of a topic is a case-sensitive text of 1 to 256 characters, without control characters.</remarks>
+/// <remarks>Topic names are case-sensitive, must be 1 to 256 characters long, and cannot contain control characters.</remarks>
 public interface IClusterBroadcast
 {
-    /// <summary>Gets a topic whose messages travel as JSON, including their fields and read-only members.</summary>
-    /// <typeparam name="TMessage">The type of its messages.</typeparam>
+    /// <summary>Gets a topic whose messages are serialized as JSON, including fields and read-only members.</summary>
+    /// <typeparam name="TMessage">The message type.</typeparam>
     /// <param name="name">The name of the topic.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     [RequiresUnreferencedCode(MessageJson.NeedsReflection)]
     [RequiresDynamicCode(MessageJson.NeedsReflection)]
     IBroadcastTopic<TMessage> GetTopic<TMessage>(string name);
 
-    /// <summary>Gets a topic with your own settings for JSON. This also works with trimming and NativeAOT.</summary>
-    /// <typeparam name="TMessage">The type of its messages.</typeparam>
+    /// <summary>Gets a topic that uses the specified JSON metadata. This overload is compatible with trimming and Native AOT.</summary>
+    /// <typeparam name="TMessage">The message type.</typeparam>
     /// <param name="name">The name of the topic.</param>
-    /// <param name="json">Converts the messages.</param>
+    /// <param name="json">The metadata used to serialize and deserialize messages.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     IBroadcastTopic<TMessage> GetTopic<TMessage>(string name, JsonTypeInfo<TMessage> json);
 
-    /// <summary>Gets a topic whose messages are bytes. Publishing copies them.</summary>
+    /// <summary>Gets a topic for raw binary messages. The bytes are copied when published.</summary>
     /// <param name="name">The name of the topic.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     IBroadcastTopic<ReadOnlyMemory<byte>> GetBinaryTopic(string name);

@@ -5,15 +5,18 @@ using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 
 namespace Swarm.Hosting;
 
-/// <summary>Merges what all relays send: it drops repeated messages, and finds gaps. Pure, and not thread-safe. README.md has the rules.</summary>
-/// <param name="deliver">Receives each message once, in the order of its sender.</param>
-/// <param name="reportGap">Receives the reason of a gap.</param>
-/// <remarks>All times count from the start of this receiver. It owes nobody the earlier messages.</remarks>
+/// <summary>
+/// Merges the streams from all relays, dropping duplicates and detecting gaps. Performs no I/O and is not thread-safe. See README.md for
+/// the rules.
+/// </summary>
+/// <param name="deliver">Called once per message, in the order its sender published them.</param>
+/// <param name="reportGap">Called with the reason when a gap is detected.</param>
+/// <remarks>Times are relative to the receiver's start. Messages published before then need not be delivered.</remarks>
 internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<string> reportGap)
 {
     private const int MaxSenders = 10_000;
 
-    // A sender notices the loss of its relay within this time, and repeats its messages through another one.
+    // Long enough for a sender to notice that its relay is down and resend through another one.
     private static readonly TimeSpan MaxDoubt = TimeSpan.FromSeconds(4);
 
     // Long enough to detect a silent relay and set up a detour.
@@ -22,7 +25,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     // Longer than MaxTimeBehind, so that health stays steady while a sender's messages keep going missing.
     private static readonly TimeSpan MissedReportTime = TimeSpan.FromSeconds(10);
 
-    // No relay has a message for so long.
+    // Longer than any relay retains a message.
     private static readonly TimeSpan ForgetAfter = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, Sender> _senders = new(StringComparer.Ordinal);
@@ -30,7 +33,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     private readonly List<Sender> _detoured = [];
     private readonly List<Sender> _missed = [];
 
-    // Two addresses can lead to one relay, so an id can be here twice.
+    // May contain duplicates, because two addresses can point to the same relay.
     private readonly List<string> _openRelays = [];
     private bool _hasLostAllRelays;
     private TimeSpan? _onlyNewRelaysSince;
@@ -53,7 +56,8 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             _detoured.Add(sender);
         }
 
-        // Relays never mention a sender that has been idle since this host started. Watching it would cause a gap after the detour.
+        // Relays never mention a sender that has been idle since this host started, so watching it would report a false gap once forwarding
+        // stops.
         bool isNews = batch.First + batch.Messages.Count > sender.Next && batch.AgeMs <= now.TotalMilliseconds;
         sender.IsWatched |= isNews || sender.WasReportedGone;
         sender.LastForwarded = now;
@@ -75,7 +79,10 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         return summary.First > sender.Next || (summary.Kind == Kind.Lost && summary.Epoch >= sender.Epoch);
     }
 
-    /// <summary>Describes the senders that this host hears directly. Passing on hearsay could keep a dead sender alive forever.</summary>
+    /// <summary>
+    /// Reports the status of senders heard directly through a relay. Passing on secondhand status could make a dead sender look alive
+    /// forever.
+    /// </summary>
     public IEnumerable<BroadcastBatch> DescribeLiveSenders(TimeSpan now) =>
         _senders
             .Where(pair => pair.Value is { IsLost: false, Epoch: not BroadcastLimits.LastEpoch } && IsHeard(pair.Value))
@@ -89,13 +96,13 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
                 Hostname = pair.Value.Hostname == pair.Key ? "" : pair.Value.Hostname,
             });
 
-    /// <param name="relay">The id of the relay whose log has it. Null for a local or forwarded batch.</param>
+    /// <param name="relay">The ID of the relay that sent the batch, or null for a local or forwarded batch.</param>
     public void Receive(BroadcastBatch batch, string? relay, TimeSpan now)
     {
         Sender sender = GetSender(batch.Sender, now);
         UpdateRelays(sender, batch, relay);
 
-        // A new epoch refutes a LOST, so it must travel the whole length of a detour.
+        // A new epoch overrides an earlier report that the sender was lost, so it must be forwarded too.
         bool isNewEpoch = batch.Epoch > sender.Epoch && batch.Kind == Kind.Status;
         long before = sender.Next;
         long end = batch.First + batch.Messages.Count;
@@ -142,8 +149,10 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         OnRelaysChanged(now);
     }
 
-    /// <param name="relay">Its id.</param>
-    /// <param name="isResumed">True if it continues the log of an earlier call. Then it knows who has come and gone meanwhile.</param>
+    /// <param name="relay">The relay ID.</param>
+    /// <param name="isResumed">
+    /// Whether the call resumes an earlier call's log, which shows the senders that came and went in between.
+    /// </param>
     public void OnRelayOpened(string relay, bool isResumed, TimeSpan now)
     {
         _onlyNewRelaysSince ??= _hasLostAllRelays ? now : null;
@@ -189,7 +198,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
                 sender.Relays.Clear();
             }
 
-            // If the missing messages still come, the subscribers get them.
+            // The missing messages are still delivered if they arrive later.
             sender.Reported = sender.Published;
             sender.LostEpoch = -1;
             UpdateDoubt(sender, hasProgress: false, now);
@@ -214,7 +223,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             return;
         }
 
-        // Messages have no epoch. If they are from an earlier one, the same relay later says so.
+        // Message batches carry no epoch. If they are stale, a later status from the same relay reveals it.
         if (batch.Kind == Kind.Messages || batch.Epoch >= sender.Epoch)
         {
             sender.Relays.Add(relay);
@@ -256,7 +265,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         return false;
     }
 
-    // No relay would report its death. Without any relay, a receiver first waits for the logs that it can continue.
+    // True when no connected relay could report the sender's failure. With no relays at all, wait to see which logs can be resumed.
     private bool IsOutOfReach(Sender sender) =>
         sender is { IsWatched: true, LastForwarded: null, Epoch: not BroadcastLimits.LastEpoch }
         && _openRelays.Count > 0
@@ -295,18 +304,18 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
     private sealed class Sender
     {
-        /// <summary>Gets or sets its host name, or its id while the name is unknown.</summary>
+        /// <summary>Gets or sets the sender's host name, or its ID until the name is known.</summary>
         public required string Hostname { get; set; }
 
-        /// <summary>Gets or sets the number of the next message to deliver.</summary>
+        /// <summary>Gets or sets the sequence number of the next message to deliver.</summary>
         public long Next { get; set; }
 
-        /// <summary>Gets or sets the number of messages that it has published, as far as any relay knows.</summary>
+        /// <summary>Gets or sets the highest published message count that any relay has reported.</summary>
         public long Published { get; set; }
 
         public long PublishedAtMs { get; set; }
 
-        /// <summary>Gets or sets <see cref="Published"/> at the last report of a gap.</summary>
+        /// <summary>Gets or sets the value of <see cref="Published"/> when the last gap was reported.</summary>
         public long Reported { get; set; }
 
         public long Epoch { get; set; }
@@ -315,10 +324,10 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
         public bool IsLost => LostEpoch >= Epoch;
 
-        /// <summary>Gets the relays that have heard it in its current epoch.</summary>
+        /// <summary>Gets the relays that have heard from the sender in its current epoch.</summary>
         public HashSet<string> Relays { get; } = new(StringComparer.Ordinal);
 
-        /// <summary>Gets or sets whether it was heard since the last report that it is gone.</summary>
+        /// <summary>Gets or sets whether the sender has been heard from since it was last reported gone.</summary>
         public bool IsWatched { get; set; }
 
         public bool WasReportedGone { get; set; }
@@ -329,7 +338,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
         public bool IsInDoubt => GoneSince is not null || BehindSince is not null;
 
-        /// <summary>Gets or sets when a forwarder last mentioned it. Null unless that was recent.</summary>
+        /// <summary>Gets or sets when a forwarder last mentioned the sender, or null if none has recently.</summary>
         public TimeSpan? LastForwarded { get; set; }
 
         public TimeSpan LastMissed { get; set; }

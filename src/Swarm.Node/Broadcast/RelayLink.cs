@@ -7,17 +7,17 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>The calls of this host to the relay of one manager, one after the other. Belongs to the mailbox of its runner.</summary>
-/// <param name="address">The address of the manager. Empty for the one in this process.</param>
+/// <summary>Maintains a streaming call to one manager's relay, reconnecting as needed. Use only on the runner's mailbox.</summary>
+/// <param name="address">The manager's address, or empty for the in-process manager.</param>
 internal sealed class RelayLink(BroadcastRunner runner, string address)
 {
     private static readonly TimeSpan StatusInterval = 1.5 * BroadcastLimits.Tick;
     private static readonly TimeSpan DelayAfterRejection = TimeSpan.FromSeconds(3);
 
-    // A manager learns only a moment after the join that a new host is a peer. For this time, a rejected call is repeated at each tick.
+    // A manager takes a moment to recognize a newly joined host as a peer, so rejected calls are retried on every tick for this long.
     private static readonly TimeSpan AdmissionTime = TimeSpan.FromSeconds(3);
 
-    // The ages of messages do not contain the time on the network.
+    // Message ages exclude network latency.
     private static readonly TimeSpan AgeMargin = TimeSpan.FromSeconds(1);
 
     private Call? _call;
@@ -29,7 +29,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
 
     public bool IsOwn => address.Length == 0;
 
-    /// <summary>Gets when the relay has first responded to the current call. Null while there is no such call.</summary>
+    /// <summary>Gets when the relay first responded to the current call, or null if no call is established.</summary>
     public TimeSpan? OpenSince => _call?.Opened;
 
     /// <summary>Gets when the relay last responded, or when this link was created.</summary>
@@ -44,15 +44,17 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     /// <summary>Gets whether the relay sends this host the messages of relays that it cannot reach.</summary>
     public bool IsDetour => _call is { IsDetour: true };
 
-    /// <summary>Gets the number of calls that have ended since the relay has last responded. The early rejections count as one.</summary>
+    /// <summary>
+    /// Gets the number of calls that have closed since the relay last responded. Rejections within <c>AdmissionTime</c> count as one.
+    /// </summary>
     public int Failures { get; private set; }
 
     public string Problem { get; private set; } = "the manager has not responded yet";
 
-    /// <summary>Gets whether the relay has confirmed the end of this process.</summary>
+    /// <summary>Gets whether the relay has acknowledged that this process is shutting down.</summary>
     public bool HasEnded { get; private set; }
 
-    /// <summary>Starts a call, ends a silent one, or sends the status.</summary>
+    /// <summary>Starts a call, cancels an unresponsive one, or sends a status update.</summary>
     public void Tick()
     {
         if (_call is not { } call)
@@ -74,7 +76,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         }
     }
 
-    /// <summary>Sends what waits, unless a write is in progress. That one then sends it.</summary>
+    /// <summary>Sends pending data. If a write is already in progress, its loop picks the data up.</summary>
     public void Send()
     {
         if (_call is { Opened: not null, IsWriting: false } call)
@@ -85,7 +87,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
 
     public void Close() => _call?.End.Cancel();
 
-    /// <summary>Keeps the time for which this host slept from counting as silence from the relay.</summary>
+    /// <summary>Resets the silence timers so that a pause of this host is not blamed on the relay.</summary>
     public void OnWoken()
     {
         LastResponse = runner.Now;
@@ -150,7 +152,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         }
         catch (Exception e) when (IsCallError(e))
         {
-            // The response has the reason.
+            // Reading the response stream surfaces the actual error.
         }
 
         while (await exchange.ResponseStream.MoveNext(call.End.Token))
@@ -193,7 +195,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         }
         catch (Exception e) when (IsCallError(e))
         {
-            // The read of the responses ends, too.
+            // The response loop exits as well and handles the failure.
         }
     }
 
@@ -202,7 +204,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         var request = new RelayRequest();
         call.Index = runner.PublishesThrough(this) ? runner.Outbox.Read(call.Index, request.Batches) : call.Index;
 
-        // The last status must follow the last message.
+        // Send the final status only after the outbox is drained.
         long epoch = runner.IsEnding && request.Batches.Count == 0 ? BroadcastLimits.LastEpoch : runner.Epoch;
         bool isForwarding = call.IsForwarder && !runner.IsEnding;
         if (isForwarding)
@@ -266,7 +268,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         /// <summary>Gets or sets the relay list that this call last reported.</summary>
         public IReadOnlyList<string>? Relays { get; set; }
 
-        /// <summary>Gets or sets the next batch of the outbox. Each call begins with all that the outbox has.</summary>
+        /// <summary>Gets or sets the index of the next outbox batch. Each new call resends the whole outbox.</summary>
         public long Index { get; set; }
 
         /// <summary>Gets or sets the epoch of the last status.</summary>

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>The subscribers of this host. Each has a queue of its own, so that a slow one delays no other. Thread-safe.</summary>
+/// <summary>Tracks this host's subscribers. Each has a separate queue, so a slow one cannot delay the others. Thread-safe.</summary>
 internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
 {
     private static readonly TimeSpan MaxCallTime = TimeSpan.FromSeconds(30);
@@ -18,10 +18,10 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
     private readonly ILogger _logger = logger;
     private readonly Lock _changes = new();
 
-    // Each change replaces it, so that a message needs no lock.
+    // Copy-on-write, so that lookups need no lock.
     private volatile Dictionary<string, Subscription[]> _byTopic = new(StringComparer.Ordinal);
 
-    /// <summary>Gets a topic whose subscriber has not returned for a long time. Null if there is none.</summary>
+    /// <summary>Gets a topic whose subscriber is stuck in a callback, or null if there is none.</summary>
     public string? BlockedTopic => All.FirstOrDefault(static subscription => subscription.IsBlocked)?.Topic;
 
     private IEnumerable<Subscription> All => _byTopic.Values.SelectMany(static subscriptions => subscriptions);
@@ -54,7 +54,7 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
 
     public void EndAll() => All.ToList().ForEach(static subscription => subscription.Dispose());
 
-    // A flood causes many gaps in each second.
+    // Rate-limited, because a flood of messages can cause many gaps per second.
     private void LogGap(string reason)
     {
         lock (_lastLogged)
@@ -97,7 +97,7 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
         // Never disposed: it has no timer, and a running callback may still use its token.
         private readonly CancellationTokenSource _unsubscribed = new();
 
-        // Null is a gap.
+        // A null entry marks a gap.
         private readonly Queue<ByteString?> _queue = new();
         private long _bytes;
         private long? _callStarted;

@@ -5,10 +5,12 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the broadcast between the hosts.</summary>
+/// <summary>Extension methods for adding cluster-wide broadcast.</summary>
 public static class SwarmBuilderBroadcastExtensions
 {
-    /// <summary>Adds <see cref="IClusterBroadcast"/>. The host then has one more connection to each manager. Further calls do nothing.</summary>
+    /// <summary>
+    /// Registers <see cref="IClusterBroadcast"/>, which opens one extra connection to each manager. Subsequent calls have no effect.
+    /// </summary>
     public static ISwarmBuilder AddBroadcast(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

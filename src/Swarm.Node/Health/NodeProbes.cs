@@ -6,16 +6,23 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Decides whether the platform must restart this host, and whether the host is ready. Each result is a problem, or empty. Thread-safe.</summary>
-/// <param name="lifetime">Knows whether the host has started, or stops.</param>
+/// <summary>
+/// Implements the liveness and readiness probes. Each returns a problem description, or an empty string on success. Thread-safe.
+/// </summary>
+/// <param name="lifetime">Signals host startup and shutdown.</param>
 internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifetime)
 {
     private volatile bool _wasReady;
 
-    /// <summary>Finds a problem that only a restart solves. A restart never brings a quorum back, and deletes the state of an ephemeral host.</summary>
+    /// <summary>
+    /// Reports only problems that require a restart. Restarting cannot restore quorum, and it wipes an ephemeral host's state.
+    /// </summary>
     public string FindLivenessProblem() => node.Status.UnhandledError;
 
-    /// <summary>Finds the reason why this host is not ready. After it was ready once, only the stop of its cluster counts.</summary>
+    /// <summary>
+    /// Returns why the host is not ready. Once ready, it fails only on shutdown, on a liveness problem, or when its cluster must yield to
+    /// another.
+    /// </summary>
     public async Task<string> FindReadinessProblemAsync(CancellationToken cancellationToken)
     {
         if (lifetime.ApplicationStopping.IsCancellationRequested)
@@ -67,7 +74,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.PermissionDenied && node.Status.Role == Api.NodeRole.Worker)
         {
-            // The cluster lets no worker read it.
+            // This cluster denies read access to workers.
             return "";
         }
         catch (Exception e) when (e is SwarmException or ObjectDisposedException)

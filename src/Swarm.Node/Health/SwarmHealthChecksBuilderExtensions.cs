@@ -6,17 +6,17 @@ using Swarm.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a health check for the cluster node of the application.</summary>
+/// <summary>Extension methods for adding the cluster node health check.</summary>
 public static class SwarmHealthChecksBuilderExtensions
 {
     /// <summary>
-    /// Adds a health check for the node that <c>AddSwarmNode</c> added. The page <c>docs/guides/monitoring.md</c> lists the results. If the
-    /// node is not healthy, the response of <c>MapHealthChecks</c> has the reason in a second line. To prevent this, pass your own
+    /// Adds a health check for the node registered by <c>AddSwarmNode</c>. See <c>docs/guides/monitoring.md</c> for the possible results.
+    /// When the node is not healthy, the <c>MapHealthChecks</c> response includes the reason on a second line. To opt out, pass your own
     /// <see cref="HealthCheckOptions"/> to <c>MapHealthChecks</c>.
     /// </summary>
     /// <param name="name">The name of the health check.</param>
-    /// <param name="failureStatus">The status for a node that is not ready. Default: unhealthy.</param>
-    /// <param name="tags">The tags with which endpoints select health checks. For readiness, use <c>MapSwarmProbes</c> instead of a tag.</param>
+    /// <param name="failureStatus">The status to report when the node is not ready. The default is unhealthy.</param>
+    /// <param name="tags">Tags for filtering health checks. For readiness, use <c>MapSwarmProbes</c> instead of a tag.</param>
     public static IHealthChecksBuilder AddSwarmNode(
         this IHealthChecksBuilder builder,
         string name = "swarm",
@@ -27,7 +27,7 @@ public static class SwarmHealthChecksBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.PostConfigure<HealthCheckOptions>(options =>
         {
-            // The program can have its own writer.
+            // Don't replace a custom response writer.
             if (options.ResponseWriter == new HealthCheckOptions().ResponseWriter)
             {
                 options.ResponseWriter = (http, report) => WriteAsync(http.Response, report, name);

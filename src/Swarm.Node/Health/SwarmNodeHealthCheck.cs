@@ -147,7 +147,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return "this manager is lagging behind and is installing a snapshot. Do not stop a manager now";
         }
 
-        // An operator waits for a healthy node, and then restarts the next one. That must not end the majority of the managers.
+        // A rolling restart moves on once this node is healthy, so report degraded while stopping the next one could break quorum.
         if (status.SessionManager.Length > 0 && status.Managers.Count < status.ExpectedManagers)
         {
             yield return $"the node knows only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";

@@ -8,24 +8,22 @@ using Swarm.Hosting;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds the endpoints with which Kubernetes and other platforms check a host.</summary>
+/// <summary>Extension methods for mapping liveness and readiness probes for Kubernetes and similar platforms.</summary>
 public static class SwarmProbeEndpointExtensions
 {
     /// <summary>
-    /// Maps <c>/health/live</c> and <c>/health/ready</c>. Each responds with 200, or with 503 and the reason. They need no login.
+    /// Maps <c>/health/live</c> and <c>/health/ready</c>. Both allow anonymous access and return 200, or 503 with the reason.
     /// <list type="bullet">
-    /// <item>Live: the process works. It does not depend on other hosts.</item>
-    /// <item>
-    /// Ready: the node has joined its cluster, votes if it is needed as a manager, and all earlier handovers have ended. So a rollout can stop
-    /// the next host. Then it stays ready until it stops, also during an election and without a quorum.
-    /// </item>
+    /// <item>Live: the process is functioning, regardless of other hosts.</item>
+    /// <item>Ready: a rollout can stop the next host. The node has joined its cluster and become a voting manager if needed, and earlier
+    /// handovers are complete. It then stays ready until shutdown, even during an election or loss of quorum.</item>
     /// </list>
-    /// The health checks of the application with the tag <c>live</c> or <c>ready</c> must not be unhealthy either.
+    /// A probe also fails if an application health check with the matching tag, <c>live</c> or <c>ready</c>, is unhealthy.
     /// </summary>
-    /// <param name="endpoints">The application.</param>
-    /// <param name="prefix">The path before <c>/live</c> and <c>/ready</c>.</param>
+    /// <param name="endpoints">The route builder to add the endpoints to.</param>
+    /// <param name="prefix">The path prefix for <c>/live</c> and <c>/ready</c>.</param>
     /// <returns>A builder for both endpoints, for example to call <c>RequireHost</c>.</returns>
-    /// <remarks>For alerts, use the complete health: <c>AddHealthChecks().AddSwarmNode()</c> and <c>MapHealthChecks</c>.</remarks>
+    /// <remarks>For alerting, use the full health check: <c>AddHealthChecks().AddSwarmNode()</c> with <c>MapHealthChecks</c>.</remarks>
     /// <exception cref="InvalidOperationException">The application has not called <c>AddSwarmNode</c>.</exception>
     public static IEndpointConventionBuilder MapSwarmProbes(
         this IEndpointRouteBuilder endpoints,

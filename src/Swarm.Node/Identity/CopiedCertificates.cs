@@ -6,8 +6,8 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The certificates of a node, and a copy. The first directory counts while it is intact, because tools can change it. A load replaces the
-/// directory that is damaged or older. Not thread-safe. The methods throw like those of <see cref="CertificateDirectory"/>.
+/// Stores a node's certificates with a backup copy. The primary directory wins if intact, because tools may modify it. Loading repairs
+/// whichever directory is corrupt or stale. Throws the same exceptions as <see cref="CertificateDirectory"/>. Not thread-safe.
 /// </summary>
 internal sealed class CopiedCertificates(string path, string copyPath, CertificateIssuer issuer, ILogger logger)
 {
@@ -81,7 +81,7 @@ internal sealed class CopiedCertificates(string path, string copyPath, Certifica
         _copy.Reprotect();
     }
 
-    // After a crash, a remaining copy would bring back what was deleted.
+    // Delete the backup first, or the key could be restored from it after a crash.
     public void RemoveRootKey()
     {
         _copy.RemoveRootKey();

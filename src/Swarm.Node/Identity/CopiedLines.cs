@@ -9,13 +9,13 @@ using Swarm.Unix.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Small text files, each with a copy that starts with a checksum. An intact copy counts, and replaces a file that differs. Different files
-/// can be used by different threads.
+/// Stores small text files with checksummed backups. An intact backup wins and overwrites a file that differs. Different files may be
+/// accessed concurrently.
 /// </summary>
 internal sealed class CopiedLines(string directory, string copies, ILogger logger)
 {
-    /// <returns>The lines. Empty if the file does not exist.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: the disk reports an error.</exception>
+    /// <returns>The lines, or an empty array if the file does not exist.</returns>
+    /// <exception cref="SwarmException">FailedPrecondition: an I/O error occurred.</exception>
     public string[] Read(string name)
     {
         string file = Path.Combine(directory, name);
@@ -29,7 +29,7 @@ internal sealed class CopiedLines(string directory, string copies, ILogger logge
         return text.Split('\n', StringSplitOptions.TrimEntries)[..^1];
     }
 
-    /// <exception cref="SwarmException">FailedPrecondition: the disk reports an error.</exception>
+    /// <exception cref="SwarmException">FailedPrecondition: an I/O error occurred.</exception>
     public void Write(string name, IEnumerable<string> lines)
     {
         string text = string.Concat(lines.Select(static line => line + "\n"));
@@ -38,7 +38,7 @@ internal sealed class CopiedLines(string directory, string copies, ILogger logge
         Replace(Path.Combine(directory, name), text);
     }
 
-    /// <exception cref="SwarmException">FailedPrecondition: the disk reports an error.</exception>
+    /// <exception cref="SwarmException">FailedPrecondition: an I/O error occurred.</exception>
     public void Delete(string name)
     {
         foreach (string file in new[] { Path.Combine(copies, name), Path.Combine(directory, name) }.Where(File.Exists))
@@ -48,7 +48,7 @@ internal sealed class CopiedLines(string directory, string copies, ILogger logge
     }
 
     /// <summary>Lists the files whose names start with a prefix, even if only their copy remains.</summary>
-    /// <exception cref="SwarmException">FailedPrecondition: the disk reports an error.</exception>
+    /// <exception cref="SwarmException">FailedPrecondition: an I/O error occurred.</exception>
     public string[] FindNames(string prefix)
     {
         List<string> files = [];

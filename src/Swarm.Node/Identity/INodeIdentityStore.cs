@@ -4,37 +4,35 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Stores the identity of a node across restarts. All calls come from one mailbox.</summary>
+/// <summary>Persists a node's identity across restarts. Calls are serialized on one mailbox unless noted otherwise.</summary>
 /// <remarks>If a call fails while the node is running, the node logs the error, continues, and tries again if necessary.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeIdentityStore
 {
     /// <summary>Loads the credentials.</summary>
-    /// <param name="expected">A join token of the cluster to which the node must belong. Null accepts any cluster.</param>
-    /// <returns>The credentials. Null if the node has none yet.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">
-    /// The stored data are damaged, or they belong to another cluster than the token.
-    /// </exception>
+    /// <param name="expected">A join token for the cluster that the node must belong to, or null to accept any cluster.</param>
+    /// <returns>The credentials, or null if the node has none yet.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The stored data is corrupt or does not belong to the token's cluster.</exception>
     NodeCredentials? Load(JoinToken? expected);
 
-    /// <summary>Saves credentials atomically. They are on disk when the method returns.</summary>
+    /// <summary>Saves the credentials atomically and flushes them to disk before returning.</summary>
     /// <param name="credentials">The new credentials.</param>
     void Save(NodeCredentials credentials);
 
     /// <summary>Loads the root certificate and its key. Only the node that created the cluster has them.</summary>
-    /// <returns>The root certificate and its key. Null on other nodes.</returns>
+    /// <returns>The root certificate and key, or null on other nodes.</returns>
     CertificateKeyPair? LoadRoot();
 
-    /// <summary>Saves the root certificate and its key of a cluster that this node creates.</summary>
+    /// <summary>Saves the root certificate and key when this node creates a cluster.</summary>
     /// <param name="root">The root certificate and its key.</param>
     void SaveRoot(CertificateKeyPair root);
 
-    /// <summary>Deletes the root key, because the node is no longer a manager.</summary>
+    /// <summary>Deletes the root key when the node is no longer a manager.</summary>
     void RemoveRootKey() { }
 
     /// <summary>
-    /// Gets or sets the protector that encrypts private keys while the manager is locked. Set it before you load anything. Null: the keys
-    /// are not encrypted.
+    /// Gets or sets the protector that encrypts private keys while the manager is locked, or null to store them unencrypted. Set it before
+    /// loading anything.
     /// </summary>
     IKeyProtector? Protector
     {
@@ -42,41 +40,43 @@ public interface INodeIdentityStore
         set { }
     }
 
-    /// <summary>Writes the private keys again in the form that <see cref="Protector"/> requires.</summary>
+    /// <summary>Rewrites the private keys using the current <see cref="Protector"/>.</summary>
     void Reprotect() { }
 
-    /// <summary>Loads the addresses of the last known managers. With them, a node finds its cluster after a restart.</summary>
-    /// <returns>Addresses as HOST:PORT.</returns>
+    /// <summary>Loads the last known manager addresses, which the node uses to find its cluster after a restart.</summary>
+    /// <returns>The addresses, in HOST:PORT format.</returns>
     IReadOnlyList<string> LoadManagers();
 
     /// <summary>
-    /// Saves the addresses of the known managers. They are on disk when the method returns. A new cluster has no managers yet. Then the
-    /// node saves the list of <see cref="SwarmNodeOptions.Peers"/> with which it has agreed to create the cluster.
+    /// Saves the known manager addresses and flushes them to disk before returning. For a new cluster with no managers yet, the node saves
+    /// the <see cref="SwarmNodeOptions.Peers"/> that it agreed to form the cluster with.
     /// </summary>
-    /// <param name="addresses">Addresses as HOST:PORT.</param>
+    /// <param name="addresses">The addresses, in HOST:PORT format.</param>
     void SaveManagers(IReadOnlyList<string> addresses);
 
-    /// <summary>Loads the port that the node selected, because its options contain port 0.</summary>
-    /// <returns>The port. 0 if none was saved, or if this store does not support ports.</returns>
+    /// <summary>Loads the port that the node chose when configured with port 0.</summary>
+    /// <returns>The port, or 0 if none was saved or the store does not support ports.</returns>
     int LoadPort() => 0;
 
-    /// <summary>Saves the port that the node selected. With it, the other nodes find a manager after its restart.</summary>
+    /// <summary>Saves the port that the node chose, so that other nodes can still reach a manager after it restarts.</summary>
     /// <param name="port">The port, 1–65535.</param>
     void SavePort(int port) { }
 
-    /// <summary>Loads the addresses with which the node entered its cluster.</summary>
-    /// <returns>The addresses. Null if the options of the node apply, or if this store does not support addresses.</returns>
+    /// <summary>Loads the addresses that the node used to create or join its cluster.</summary>
+    /// <returns>The addresses, or null if the node's options apply or the store does not support addresses.</returns>
     UsedAddresses? LoadAddresses() => null;
 
-    /// <summary>Saves the addresses with which the node enters a cluster.</summary>
-    /// <param name="addresses">The addresses. Null deletes them, because the options of the node apply.</param>
+    /// <summary>Saves the addresses that the node uses to create or join a cluster.</summary>
+    /// <param name="addresses">The addresses, or null to delete them and fall back to the node's options.</param>
     void SaveAddresses(UsedAddresses? addresses) { }
 
-    /// <summary>Loads a host feature's state. Any thread can call it, while other methods run.</summary>
-    /// <returns>The lines. Empty if none were saved, or if this store does not support them.</returns>
+    /// <summary>Loads a host feature's state. May be called from any thread, concurrently with other methods.</summary>
+    /// <returns>The saved lines, or an empty list if there are none or the store does not support feature state.</returns>
     IReadOnlyList<string> LoadFeatureState(string name) => [];
 
-    /// <summary>Saves a host feature's state under a validated name. Any thread can call it, while other methods run.</summary>
+    /// <summary>
+    /// Saves a host feature's state under a validated name. May be called from any thread, concurrently with other methods.
+    /// </summary>
     void SaveFeatureState(string name, IReadOnlyList<string> lines) { }
 
     /// <summary>Deletes all stored data after the node has left its cluster.</summary>

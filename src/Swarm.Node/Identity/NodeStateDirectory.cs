@@ -13,22 +13,27 @@ using Swarm.Unix.Internal;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>
-/// The state directory of a node. It contains <c>certificates/</c>, <c>managers</c> (one address on each line), <c>port</c> (if the node
-/// selected its port itself), <c>addresses</c> (if the node entered its cluster with other addresses than those in its options),
-/// <c>feature-*</c> (the state of host features),
-/// <c>tasks.db</c> (the data of the agent), <c>gateway</c> (the last routes and certificates of a gateway) and the data of executors. This
-/// object locks the directory, so only one node can use it at a time. Not thread-safe.
-/// <para>No other node has the certificates and the small files after them, so corrupt ones are restored from <c>copy/</c>.</para>
+/// A node's state directory, locked for exclusive use by this instance. Not thread-safe. It contains:
+/// <list type="bullet">
+/// <item><c>certificates/</c>: the node's credentials.</item>
+/// <item><c>managers</c>: one address per line.</item>
+/// <item><c>port</c>: the automatically chosen port, if any.</item>
+/// <item><c>addresses</c>: the addresses in use, if they differ from the options.</item>
+/// <item><c>feature-*</c>: host feature state.</item>
+/// <item><c>copy/</c>: backups for repairing the files above, which no other node has.</item>
+/// <item><c>tasks.db</c>: agent data.</item>
+/// <item><c>gateway</c>: a gateway's latest routes and certificates.</item>
+/// <item>Executor data.</item>
+/// </list>
 /// </summary>
 /// <remarks>
-/// If this object created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it. So a failed start leaves no
-/// directory.
+/// If this instance created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it so that a failed start leaves
+/// nothing behind.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 {
-    // Other users cannot list the directory, but they can access subdirectories. Tasks that run as another user have their directories
-    // here.
+    // Other users may traverse the directory but not list it, because tasks that run as another user have subdirectories here.
     private const UnixFileMode TraverseOnly = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     // A DNS name can list far more peers than a cluster has managers.
@@ -49,11 +54,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     private readonly CopiedCertificates _certificates;
     private readonly CopiedLines _lines;
 
-    /// <summary>Opens a state directory. Creates it if it does not exist.</summary>
+    /// <summary>Opens a state directory, creating it if necessary.</summary>
     /// <param name="path">The path of the directory.</param>
     /// <param name="issuer">Reads the stored certificates.</param>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: the directory cannot be created or written, or another node uses it.
+    /// FailedPrecondition: the directory cannot be created, is not writable, or is in use by another node.
     /// </exception>
     public NodeStateDirectory(string path, CertificateIssuer issuer)
         : this(path, issuer, NullLogger.Instance) { }
@@ -166,7 +171,9 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
     }
 
-    /// <summary>Unlocks the directory. Deletes it if this object created it and it contains only locks and empty directories.</summary>
+    /// <summary>
+    /// Unlocks the directory, and deletes it if this instance created it and it holds only lock files and empty directories.
+    /// </summary>
     public void Dispose()
     {
         if (_isCreated && _lock.CanRead)
@@ -178,8 +185,13 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         _directoryLock.Dispose();
     }
 
-    /// <summary>Opens a directory. Blocks while another process has it: IIS and tools start the new process before the old one has ended.</summary>
-    /// <exception cref="SwarmException">As for the constructor, after <see cref="NodeStorageOptions.LockTimeout"/>.</exception>
+    /// <summary>
+    /// Opens the directory, blocking while another process holds the lock. IIS and other tools start a new process before the old one
+    /// exits.
+    /// </summary>
+    /// <exception cref="SwarmException">
+    /// The directory cannot be opened, or is still locked after <see cref="NodeStorageOptions.LockTimeout"/>.
+    /// </exception>
     internal static NodeStateDirectory OpenWhenFree(
         SwarmNodeOptions options,
         CertificateIssuer issuer,
@@ -212,7 +224,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
     }
 
-    // Call this while the directory is locked, so that no other node starts to use it.
+    // The caller must hold the directory lock, so that no other node can start using it.
     private void RemoveUnused()
     {
         try
@@ -232,7 +244,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Only empty directories remain.
+            // Best effort: only empty directories are left behind.
         }
     }
 

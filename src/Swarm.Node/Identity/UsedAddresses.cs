@@ -4,9 +4,9 @@ using System.ComponentModel;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>The addresses that a node uses. Immutable.</summary>
-/// <param name="Listen">As <see cref="NodeAddressOptions.Listen"/>.</param>
-/// <param name="Advertise">As <see cref="NodeAddressOptions.Advertise"/>. Empty if there is none.</param>
-/// <param name="DataPath">As <see cref="NodeAddressOptions.DataPath"/>. Empty if there is none.</param>
+/// <param name="Listen">The listen address. See <see cref="NodeAddressOptions.Listen"/>.</param>
+/// <param name="Advertise">The advertised address, or empty if none. See <see cref="NodeAddressOptions.Advertise"/>.</param>
+/// <param name="DataPath">The data path address, or empty if none. See <see cref="NodeAddressOptions.DataPath"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UsedAddresses(string Listen, string Advertise, string DataPath)
 {

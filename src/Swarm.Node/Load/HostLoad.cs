@@ -22,7 +22,7 @@ public sealed record HostLoad
     /// <summary>Gets what is overloading the host, or <see cref="Overload.None"/>.</summary>
     public Overload Cause { get; }
 
-    /// <summary>Gets a description of the overload and how to fix it. Empty if there is none.</summary>
+    /// <summary>Gets a description of the overload and how to fix it, or an empty string if there is none.</summary>
     public string Problem { get; }
 
     /// <summary>Gets how long the latest probe waited, or has been waiting, for a thread pool thread.</summary>
@@ -40,7 +40,7 @@ public sealed record HostLoad
     /// <summary>Gets when the process resumed from its last pause, or null if it was never paused.</summary>
     public long? LastPauseTimestamp => Standstill.LastPause;
 
-    /// <summary>Gets a description of the last pause and its likely cause. Empty if there was none.</summary>
+    /// <summary>Gets a description of the last pause and its likely cause, or an empty string if there was none.</summary>
     public string LastPauseReason { get; internal init; } = "";
 
     internal static HostLoad Well { get; } = new(Overload.None, "", default);

@@ -5,17 +5,19 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Decides whether a host is well, and names the cause if it is not. Deterministic state machine without clock or I/O. Not thread-safe.</summary>
+/// <summary>
+/// Determines whether a host is overloaded, and why. A deterministic state machine with no clock or I/O. Not thread-safe.
+/// </summary>
 internal sealed class LoadMachine
 {
-    /// <summary>The delay of the thread pool or of a write from which a host is not well.</summary>
+    /// <summary>The thread pool or disk write delay at which a host is considered overloaded.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
 
-    // Each change is a line in the log, or a write. So a host is well again, or has another cause, only after some equal samples.
+    // Every change causes a log message or a write, so several consecutive samples must agree before an overload clears or changes cause.
     private const int StableSamples = 5;
     private const double MaxGcShare = 0.5;
 
-    // Threads that are blocked use almost no CPU time. Several busy processes can share the CPUs of a machine.
+    // The threshold is low because blocked threads use almost no CPU, while a busy process may be sharing the CPUs with others.
     private const double BusyCpuShare = 0.25;
     private const double MinRunnableShare = 0.6;
     private const int ThrottledPeriods = 3;
@@ -25,7 +27,7 @@ internal sealed class LoadMachine
 
     public HostLoad Current { get; private set; } = HostLoad.Well;
 
-    /// <summary>Describes why a process has not run for some time.</summary>
+    /// <summary>Describes the likely cause of a process pause.</summary>
     public static string DescribePause(TimeSpan pause, ProcessUsage used)
     {
         if (used.GcPauseTime >= pause * MaxGcShare)
@@ -71,7 +73,7 @@ internal sealed class LoadMachine
         string wait = $"work has waited {Format(sample.PoolDelay)} for the thread pool";
         bool isThrottled = used.ThrottledPeriods >= ThrottledPeriods;
 
-        // The CPU time is only a hint: it includes the JIT compiler, and other processes can take the CPU.
+        // CPU time is only a fallback: it includes JIT compilation, and other processes may be competing for the CPU.
         bool needsCpu = used.RunnableShare is { } share
             ? share >= MinRunnableShare
             : isThrottled || used.CpuTime >= sample.Interval * BusyCpuShare;
@@ -93,9 +95,9 @@ internal sealed class LoadMachine
     private static string Format(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.0} s");
 }
 
-/// <summary>One measurement of a host.</summary>
-/// <param name="Interval">The time since the last one.</param>
-/// <param name="Used">What the process has used in this time.</param>
-/// <param name="PoolDelay">How long the last probe has waited for the thread pool, or still waits.</param>
-/// <param name="WriteAge">How long the oldest unfinished write to the log has waited.</param>
+/// <summary>A single measurement of host load.</summary>
+/// <param name="Interval">The time since the previous sample.</param>
+/// <param name="Used">The process's resource usage during the interval.</param>
+/// <param name="PoolDelay">How long the latest probe waited, or has been waiting, for the thread pool.</param>
+/// <param name="WriteAge">The age of the oldest pending log write.</param>
 internal readonly record struct LoadSample(TimeSpan Interval, ProcessUsage Used, TimeSpan PoolDelay, TimeSpan WriteAge);

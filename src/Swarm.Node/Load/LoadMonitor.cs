@@ -6,11 +6,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>The I/O adapter of <see cref="LoadMachine"/>. It measures the host once in a second, on a vital thread. Thread-safe.</summary>
-/// <param name="mailboxes">Creates the mailboxes, and measures the process. With a fake clock, the host is always well.</param>
+/// <summary>Samples host load once per second on a dedicated thread and feeds it to <see cref="LoadMachine"/>. Thread-safe.</summary>
+/// <param name="mailboxes">Creates mailboxes and reads process usage. With a fake clock, the host is never overloaded.</param>
 /// <param name="quiescence">Lets a healthy single node stop sampling while nobody reads the samples.</param>
-/// <param name="getWriteAge">Gets how long the oldest unfinished write to the log has waited.</param>
-/// <param name="logger">Receives the changes.</param>
+/// <param name="getWriteAge">Returns the age of the oldest pending log write.</param>
+/// <param name="logger">Logs changes in overload status.</param>
 internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescence, Func<TimeSpan> getWriteAge, ILogger logger)
 {
     private const int SamplesBeforeSleep = 3;
@@ -40,7 +40,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
         }
     }
 
-    /// <summary>Gets whether the monitor measures.</summary>
+    /// <summary>Gets whether the monitor is running.</summary>
     public bool IsRunning => Volatile.Read(ref _timer) is not null;
 
     private TimeProvider Time => mailboxes.Time;
@@ -62,7 +62,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
 
     public void Stop() => Interlocked.Exchange(ref _timer, null)?.Dispose();
 
-    /// <summary>Takes an overdue sample, because a caller can run before the timer after a pause.</summary>
+    /// <summary>Takes a sample if one is overdue. After a process pause, the caller may run before the timer fires.</summary>
     public HostLoad Refresh()
     {
         Wake();
@@ -109,7 +109,7 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
                 return;
             }
 
-            // A pause of the whole process says nothing about its pool or its disk.
+            // Don't attribute a process-wide pause to the thread pool or the disk.
             TimeSpan pause = interval >= Interval + LoadMachine.MaxDelay ? interval : TimeSpan.Zero;
             TimeSpan poolDelay = MeasurePool(now, pause);
             ProcessUsage total = mailboxes.ReadUsage(includeThreads: poolDelay >= LoadMachine.MaxDelay).GetValueOrDefault();
@@ -193,14 +193,14 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
     }
 }
 
-/// <summary>The time in which the application could not run. It counts in steps of about a second.</summary>
-/// <param name="Paused">The sum of the pauses of the process.</param>
-/// <param name="Blocked">The time for which work has waited for the thread pool.</param>
-/// <param name="LastPause">The timestamp at the end of the last pause. Null if there was none.</param>
-/// <param name="LastBlock">The last timestamp at which the pool was blocked. Null if it never was.</param>
+/// <summary>The time for which the application was stalled, with a resolution of about one second.</summary>
+/// <param name="Paused">The total time the process was paused.</param>
+/// <param name="Blocked">The total time the thread pool was starved.</param>
+/// <param name="LastPause">The timestamp at which the last pause ended, or null if there was none.</param>
+/// <param name="LastBlock">The timestamp at which the thread pool was last starved, or null if it never was.</param>
 internal readonly record struct Standstill(TimeSpan Paused, TimeSpan Blocked, long? LastPause, long? LastBlock);
 
-/// <summary>Log messages about the load of a host. Event ids and names are part of the public contract.</summary>
+/// <summary>Log messages about host load. Event IDs and names are part of the public contract.</summary>
 internal static partial class LoadLog
 {
     [LoggerMessage(EventId = 73, Level = LogLevel.Warning, Message = "this host is overloaded: {Problem}")]

@@ -15,7 +15,7 @@ internal sealed class Quiescence
     private StoreWriter? _writer;
     private bool _isAlone;
 
-    /// <summary>Follows the store of a manager that has not started yet.</summary>
+    /// <summary>Subscribes to a manager's store. Call before the manager starts.</summary>
     public void Attach(StoreWriter writer, string nodeId)
     {
         lock (_gate)

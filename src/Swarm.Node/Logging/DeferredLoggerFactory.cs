@@ -5,8 +5,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Writes the log lines of vital threads on another thread, because the sinks of the application can block. Thread-safe.</summary>
-/// <param name="inner">Creates the loggers of the application.</param>
+/// <summary>
+/// Moves logging from the node's dedicated threads to a background thread, because the application's log sinks may block. Thread-safe.
+/// </summary>
+/// <param name="inner">The application's logger factory.</param>
 internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 {
     public const int MaxWaitingLines = 10_000;
@@ -17,7 +19,7 @@ internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILog
     private int _waiting;
     private int _dropped;
 
-    /// <summary>Adds this decorator to a factory that does not have it.</summary>
+    /// <summary>Wraps a factory unless it already defers logging.</summary>
     public static ILoggerFactory Wrap(ILoggerFactory? loggers) =>
         loggers switch
         {
@@ -30,7 +32,7 @@ internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILog
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
-    /// <summary>Waits a moment for the last lines. The inner factory belongs to the application.</summary>
+    /// <summary>Waits briefly for queued messages to be written. Does not dispose the inner factory, which the application owns.</summary>
     public void Dispose() => SpinWait.SpinUntil(() => Volatile.Read(ref _waiting) == 0, MaxFlushTime);
 
     [LoggerMessage(EventId = 75, Level = LogLevel.Warning, Message = "{Count} log lines were dropped, because a log sink blocks or fails")]

@@ -5,10 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>
-/// The log messages of a node. Other programs can depend on the ids and names of these events. Add new events, but do not change existing
-/// ones.
-/// </summary>
+/// <summary>Log messages for a node. Event IDs and names are part of the public contract, so do not change existing ones.</summary>
 internal static partial class HostingLog
 {
     [LoggerMessage(EventId = 1, Level = LogLevel.Information, Message = "starting cluster {Cluster} with manager {Node}")]

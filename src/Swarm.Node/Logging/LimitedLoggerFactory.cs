@@ -7,10 +7,10 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Limits repeats of the same line in the log of a node. Some problems last for days, for example a machine that connects again and again,
-/// but belongs to another cluster. Also removes control characters from each line. Thread-safe.
+/// Rate-limits duplicate log messages and strips control characters. Some problems persist for days, such as a machine from another cluster
+/// that keeps reconnecting. Thread-safe.
 /// </summary>
-/// <param name="inner">Creates the loggers of the application.</param>
+/// <param name="inner">The application's logger factory.</param>
 internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider time) : ILoggerFactory
 {
     private readonly LineLimit _lines = new(time);
@@ -41,7 +41,7 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
             Func<TState, Exception?, string> formatter
         )
         {
-            // Many lines contain the errors, names and certificates of other machines.
+            // Sanitize messages, since many include errors, names or certificates from other machines.
             string Format(TState values, Exception? error) => ForeignText.Clean(formatter(values, error));
 
             if (logLevel < LogLevel.Information || !inner.IsEnabled(logLevel))
@@ -67,33 +67,33 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
     }
 }
 
-/// <summary>The use of a line of the log.</summary>
+/// <summary>The rate limiter's decision for a log message.</summary>
 internal enum LineUse
 {
     Written,
 
-    /// <summary>The line is written. If it repeats, the next ones are hidden for some time.</summary>
+    /// <summary>The message is written, but further duplicates will be suppressed for a while.</summary>
     LastOfMany,
 
-    /// <summary>The line is not written, because the same line was written often.</summary>
+    /// <summary>The message is suppressed because it has been logged too often.</summary>
     Hidden,
 }
 
-/// <summary>Decides which lines of a log are written: the same line ten times, and after that once in ten minutes. Thread-safe.</summary>
+/// <summary>A per-message token bucket that allows ten identical log messages, then one every ten minutes. Thread-safe.</summary>
 internal sealed class LineLimit(TimeProvider time)
 {
-    /// <summary>The number of equal lines that can follow each other without a limit.</summary>
+    /// <summary>The number of identical messages allowed before throttling starts.</summary>
     public const int Burst = 10;
 
-    /// <summary>The time after which one more equal line is written.</summary>
+    /// <summary>The interval between identical messages while throttled.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
 
     private const int MaxLines = 1000;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Budget> _lines = new(StringComparer.Ordinal);
 
-    /// <summary>Counts a line.</summary>
-    /// <returns>Whether the line is written.</returns>
+    /// <summary>Records an occurrence of a message.</summary>
+    /// <returns>Whether to write the message.</returns>
     public LineUse Use(string line)
     {
         long now = time.GetTimestamp();
@@ -101,7 +101,7 @@ internal sealed class LineLimit(TimeProvider time)
         {
             if (_lines.Count >= MaxLines && !_lines.ContainsKey(line))
             {
-                // A program can write different lines forever. Then the lines that repeat appear again sooner.
+                // Bound memory use, at the cost of letting suppressed messages reappear early.
                 _lines.Clear();
             }
 

@@ -9,7 +9,7 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The objects that all parts of a node share. Used only in the node's mailbox, except the members that are marked as thread-safe.
+/// State and services shared by a node's components. Use only on the node's mailbox, except for members marked thread-safe.
 /// </summary>
 internal sealed class NodeContext
 {
@@ -49,13 +49,13 @@ internal sealed class NodeContext
     /// <summary>Gets the addresses that the node uses. Thread-safe.</summary>
     public UsedAddresses Addresses => State.Addresses;
 
-    /// <summary>Gets the discovery of managers. Null if there is none.</summary>
+    /// <summary>Gets the manager discovery provider, or null if there is none.</summary>
     public IManagerDiscovery? Discovery { get; }
 
     /// <summary>Gets whether the state directory is deleted with this host. Always false without peers. Thread-safe.</summary>
     public bool IsEphemeral { get; }
 
-    /// <summary>Gets the path of the control socket of the manager part. Empty if it has none. Thread-safe.</summary>
+    /// <summary>Gets the manager's control socket path, or an empty string if it has none. Thread-safe.</summary>
     public string ControlSocket
     {
         get
@@ -76,10 +76,10 @@ internal sealed class NodeContext
         }
     }
 
-    /// <summary>Gets the options with which the node has entered its current cluster. Nobody changes this object. Thread-safe.</summary>
+    /// <summary>Gets the options that the node used to enter its current cluster. Never mutated, so thread-safe.</summary>
     public SwarmNodeOptions Options => _options;
 
-    /// <summary>Gets the options of the program. Nobody changes this object. Thread-safe.</summary>
+    /// <summary>Gets the options as configured by the application. Never mutated, so thread-safe.</summary>
     public SwarmNodeOptions Configured { get; }
 
     /// <summary>Gets whether to stop the tasks when the node stops. Thread-safe.</summary>
@@ -101,54 +101,54 @@ internal sealed class NodeContext
 
     public TimeProvider Time => Mailbox.Time;
 
-    /// <summary>Gets the credentials of the node in its current cluster. Thread-safe.</summary>
+    /// <summary>Gets the node's credentials for its current cluster. Thread-safe.</summary>
     public NodeCredentialsSource Credentials => _credentials;
 
-    /// <summary>Gets or sets how the node belongs to its current cluster. Any thread can read it.</summary>
+    /// <summary>Gets or sets the membership strategy for the current cluster. May be read from any thread.</summary>
     public Membership Membership
     {
         get => _membership;
         set => _membership = value;
     }
 
-    /// <summary>Gets or sets the unlock key of the managers. Empty if there is none.</summary>
+    /// <summary>Gets or sets the managers' unlock key, or an empty string if there is none.</summary>
     public string UnlockKey { get; set; }
 
-    /// <summary>Gets or sets whether the next start of the manager part makes it the only manager of a new cluster.</summary>
+    /// <summary>Gets or sets whether the next manager start forces a new single-manager cluster.</summary>
     public bool ForcesNewCluster { get; set; }
 
     /// <summary>Gets the current credentials of the node.</summary>
     /// <exception cref="InvalidOperationException">The node does not belong to a cluster.</exception>
     public NodeCredentials Current => Credentials.Current ?? throw new InvalidOperationException("the node does not belong to a cluster");
 
-    /// <summary>Gets a task that completes with the first call of <see cref="ReportWait"/>. Thread-safe.</summary>
+    /// <summary>Gets a task that completes on the first call to <see cref="ReportWait"/>. Thread-safe.</summary>
     public Task NeedsOthers => _needsOthers.Task;
 
     /// <summary>
-    /// Gets whether the node joins the cluster in its options. Machines start in any order, so it then waits. A person who calls a method needs
-    /// the response.
+    /// Gets whether to keep waiting for the cluster. A configured join waits because machines start in any order, whereas an explicit API
+    /// call needs a prompt result.
     /// </summary>
     public bool WaitsForCluster => !Options.Cluster.IsOptional && Membership.JoinToken == (Options.Cluster.JoinToken ?? "");
 
     private Membership ConfiguredMembership { get; }
 
-    /// <summary>Replaces the state. Only the life cycle calls this method. Thread-safe.</summary>
-    /// <param name="change">A pure function, because it can run several times.</param>
-    /// <returns>False if the function has returned the same object.</returns>
+    /// <summary>Atomically updates the state. For use by lifecycle code only. Thread-safe.</summary>
+    /// <param name="change">The update function. It must be pure, because it may run more than once.</param>
+    /// <returns>False if the function returned the same instance.</returns>
     public bool Change(Func<NodeLifeState, NodeLifeState> change) => ImmutableInterlocked.Update(ref _state, change);
 
-    /// <summary>Reports that the start of the node depends on other machines. A web application then starts its web server.</summary>
-    /// <param name="reason">The text for the health check, in one line.</param>
+    /// <summary>Reports that startup is waiting on other machines, which lets a web application start its server in the meantime.</summary>
+    /// <param name="reason">A one-line description for the health check.</param>
     public void ReportWait(string reason)
     {
         Change(state => state with { WaitReason = reason });
         _needsOthers.TrySetResult();
     }
 
-    /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
+    /// <summary>Creates a connector that authenticates with the node's certificate.</summary>
     public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
 
-    /// <summary>Creates a connector whose calls for Raft, sessions and features need no thread pool. Thread-safe.</summary>
+    /// <summary>Creates a connector whose Raft, session and feature calls do not depend on the thread pool. Thread-safe.</summary>
     public IRpcConnector CreateVitalConnector() =>
         Dependencies.Transport.CreateVitalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes, VitalFeatureMethods);
 
@@ -163,16 +163,16 @@ internal sealed class NodeContext
         join.CallFailed += _ => responding.Remove(called);
         NodeCredentials joined = await Enroller.JoinAsync(() => called = managers[next++ % managers.Count], join, cancellationToken);
 
-        // A manager that has failed may be gone for ever. The first session would wait for it.
+        // Omit managers that failed, since they may be gone for good and would delay the first session.
         Dependencies.Identity.SaveManagers([.. responding.Prepend(called).Distinct()]);
         Dependencies.Identity.Save(joined);
         HostingLog.Joined(Logger, joined.Organization, joined.Role, joined.NodeId);
         return joined;
     }
 
-    /// <summary>Creates the options for the next start in a cluster.</summary>
+    /// <summary>Builds the options for the next time the node enters a cluster.</summary>
     /// <param name="configure">Changes a copy of the current options.</param>
-    /// <returns>The new options. <see cref="UseOptions"/> applies them.</returns>
+    /// <returns>The new options, to be applied with <see cref="UseOptions"/>.</returns>
     /// <exception cref="SwarmException">An option is not valid.</exception>
     public SwarmNodeOptions CreateOptions(Action<ClusterEntryOptions> configure)
     {
@@ -188,7 +188,7 @@ internal sealed class NodeContext
         return options.Copy();
     }
 
-    /// <summary>Uses other options, and their addresses.</summary>
+    /// <summary>Switches to the given options and their addresses.</summary>
     public void UseOptions(SwarmNodeOptions options)
     {
         _options = options;
@@ -197,15 +197,15 @@ internal sealed class NodeContext
 
     public void UseAddresses(UsedAddresses addresses) => Change(state => state with { Addresses = addresses });
 
-    /// <summary>Saves the addresses with which the node enters a cluster, so that a restart does not change them.</summary>
+    /// <summary>Saves the addresses used to enter a cluster, so that they survive a restart.</summary>
     /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
     public void SaveAddresses(UsedAddresses addresses) =>
         Dependencies.Identity.SaveAddresses(Membership.SelectsAddresses || addresses == UsedAddresses.Of(Configured) ? null : addresses);
 
-    /// <summary>Uses the addresses with which the node entered its cluster.</summary>
+    /// <summary>Restores the addresses that the node used to enter its cluster.</summary>
     public void RestoreAddresses() => UseAddresses(Dependencies.Identity.LoadAddresses() ?? Addresses);
 
-    /// <summary>Uses the options of the program again, so that the node selects its addresses again. It also returns to its peers.</summary>
+    /// <summary>Reverts to the configured options, so that the node reselects its addresses and rejoins its peers.</summary>
     public void ResetOptions()
     {
         UseOptions(Configured);
@@ -215,7 +215,7 @@ internal sealed class NodeContext
         }
     }
 
-    /// <summary>Removes everything that this object knows about the cluster, after the node has left it.</summary>
+    /// <summary>Clears all cluster-specific state after the node leaves.</summary>
     public void ForgetCluster()
     {
         _credentials = new NodeCredentialsSource();

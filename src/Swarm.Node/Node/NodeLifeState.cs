@@ -6,8 +6,8 @@ using Swarm.Hosting.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// What has become of a node since its start. Only the life cycle in the folder <c>Node</c> replaces it, with <see cref="NodeContext.Change"/>.
-/// Routing, health and metrics read it. Immutable.
+/// An immutable snapshot of a node's lifecycle state, read by routing, health checks and metrics. Only lifecycle code in the <c>Node</c>
+/// folder updates it, through <see cref="NodeContext.Change"/>.
 /// </summary>
 internal sealed record NodeLifeState
 {
@@ -15,7 +15,7 @@ internal sealed record NodeLifeState
 
     public SwarmNodeState State { get; init; }
 
-    /// <summary>Gets the addresses that the node uses. They are those of its options, unless it has selected or stored others.</summary>
+    /// <summary>Gets the addresses in use, which are the configured ones unless the node selected or saved others.</summary>
     public required UsedAddresses Addresses { get; init; }
 
     /// <summary>Gets whether the tasks stop with the node.</summary>
@@ -24,45 +24,47 @@ internal sealed record NodeLifeState
     /// <summary>Gets whether tasks that nothing would replace are exempt from <see cref="StopsTasks"/>.</summary>
     public bool KeepsIrreplaceableTasks { get; init; }
 
-    /// <summary>Gets why the node is locked or cannot start. Otherwise empty.</summary>
+    /// <summary>Gets why the node is locked or cannot start, or an empty string.</summary>
     public string StateReason { get; init; } = "";
 
-    /// <summary>Gets what the node waits for. It has a meaning only while the node starts.</summary>
+    /// <summary>Gets what the node is waiting for. Only meaningful during startup.</summary>
     public string WaitReason { get; init; } = "";
 
-    /// <summary>Gets why the manager part is not running although the node must be a manager. Otherwise empty.</summary>
+    /// <summary>Gets why the local manager is not running when it should be, or an empty string.</summary>
     public string ManagerProblem { get; init; } = "";
 
-    /// <summary>Gets the address of the manager with which the agent has a session. Empty if there is no session.</summary>
+    /// <summary>Gets the address of the agent's current manager, or an empty string if there is no session.</summary>
     public string SessionManager { get; init; } = "";
 
     public string SessionProblem { get; init; } = "";
 
-    /// <summary>Gets the timestamp since which the agent has failed to get a session. Null if it has one, or has not tried yet.</summary>
+    /// <summary>
+    /// Gets the timestamp of the agent's first failure since its last session, or null if it is connected or has not tried yet.
+    /// </summary>
     public long? SessionLostAt { get; init; }
 
     public long SessionsOpened { get; init; }
 
     public long SessionsLost { get; init; }
 
-    /// <summary>Gets why the last renewal of the certificate has failed. Empty if it has succeeded.</summary>
+    /// <summary>Gets why the last certificate renewal failed, or an empty string if it succeeded.</summary>
     public string RenewalProblem { get; init; } = "";
 
     public long Renewals { get; init; }
 
     public long FailedRenewals { get; init; }
 
-    /// <summary>Gets what the leader knows about a second cluster. Null if there is none.</summary>
+    /// <summary>Gets the second cluster detected by the leader, or null if there is none.</summary>
     public OtherCluster? OtherCluster { get; init; }
 
-    /// <summary>Gets the problem of each executor by its name. It is empty if the executor works.</summary>
+    /// <summary>Gets each executor's problem, keyed by name. An empty value means that it is healthy.</summary>
     public ImmutableSortedDictionary<string, string> Executors { get; init; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
-    /// <summary>Gets the first exception that a part has not handled. Empty if there was none.</summary>
+    /// <summary>Gets a description of the first unhandled exception, or an empty string if there was none.</summary>
     public string UnhandledError { get; init; } = "";
 
-    /// <summary>Forgets the problems of an earlier start, or of an earlier cluster.</summary>
+    /// <summary>Returns a copy without the problems from a previous start or cluster.</summary>
     public NodeLifeState WithoutProblems() =>
         this with
         {
@@ -75,7 +77,7 @@ internal sealed record NodeLifeState
             StateReason = "",
         };
 
-    /// <param name="problem">The reason of a failure. Empty if the renewal has succeeded.</param>
+    /// <param name="problem">The failure reason, or an empty string if renewal succeeded.</param>
     public NodeLifeState WithRenewal(string problem) =>
         problem.Length == 0
             ? this with

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>Makes the status of a node from its state and its parts. Changes nothing. Thread-safe.</summary>
+/// <summary>Builds a node's status from its state and components without modifying them. Thread-safe.</summary>
 internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
 {
     public SwarmNodeStatus Read(IReadOnlyList<FeatureProblem> featureProblems)
@@ -61,7 +61,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             : warnings;
     }
 
-    // The list from the session waits for the thread pool. Meanwhile, a new leader would already count as healthy.
+    // The session's manager list can be delayed by the thread pool, which would make a new leader look healthy too early.
     private static IEnumerable<string> FindMissingAsLeader(SwarmManager? manager, NodeCredentials? own)
     {
         IReadOnlyList<ManagerMember> members = manager?.ManagerStatuses.Members ?? [];
@@ -74,7 +74,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
     {
         if (manager is null)
         {
-            // Only a manager can reject a node as removed.
+            // Skip the advice for a removed node: the rejection shows that a manager is still running.
             bool isAlone = state.SessionLostAt is { } lost && context.Time.GetElapsedTime(lost) >= PeerMembership.AdviceDelay;
             return context.IsEphemeral && isAlone && state.State != SwarmNodeState.Removed ? PeerMembership.IfAllManagersAreLost : "";
         }

@@ -12,38 +12,40 @@ using Swarm.Runtime;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>
-/// The dependencies of a <see cref="SwarmNode"/>. The executors and the three stores are required. All others have defaults for production. A
-/// simulation replaces the clock, the transport, the certificates and the random numbers.
+/// The dependencies of a <see cref="SwarmNode"/>. The executors and the three stores are required, and the rest have production defaults.
+/// Simulations replace the clock, transport, certificate issuer and randomness.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SwarmNodeDependencies
 {
     internal static readonly TimeSpan DefaultHandoverTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Gets the executors of the node. A task is run by the first executor that supports it.</summary>
+    /// <summary>Gets the node's executors. Each task runs on the first one that supports it.</summary>
     public required IReadOnlyList<IExecutor> Executors { get; init; }
 
-    /// <summary>Gets the store for the identity of the node.</summary>
+    /// <summary>Gets the node identity store.</summary>
     public required INodeIdentityStore Identity { get; init; }
 
-    /// <summary>Gets the store for the tasks of the agent. The node disposes it when it stops.</summary>
+    /// <summary>Gets the agent's task store, which the node disposes when it stops.</summary>
     public required ITaskStateStore Tasks { get; init; }
 
-    /// <summary>Gets the transport to other nodes. Default: gRPC over mutual TLS.</summary>
+    /// <summary>Gets the transport to other nodes. The default is gRPC over mutual TLS.</summary>
     public INodeTransport Transport { get; init; } = new KestrelNodeTransport();
 
-    /// <summary>Gets the issuer of keys and certificates. Default: real cryptography with random numbers of the operating system.</summary>
+    /// <summary>
+    /// Gets the key and certificate issuer. The default uses real cryptography and the operating system's random number generator.
+    /// </summary>
     public CertificateIssuer Issuer { get; init; } = new OperatingSystemCertificateIssuer();
 
-    /// <summary>Gets the factory for mailboxes, with the clock. Default: the thread pool and the system clock.</summary>
+    /// <summary>Gets the mailbox factory, which also supplies the clock. The default uses the thread pool and the system clock.</summary>
     public IMailboxFactory Mailboxes { get; init; } = new ThreadPoolMailboxFactory();
 
-    /// <summary>Gets the generator for the ids of nodes, services and tasks. Default: random ids from the operating system.</summary>
+    /// <summary>
+    /// Gets the generator for node, service and task IDs. The default uses the operating system's random number generator.
+    /// </summary>
     public IIdGenerator Ids { get; init; } = SystemIdGenerator.Instance;
 
-    /// <summary>
-    /// Gets the seed for random decisions: delays, jitter and the choice of managers. Default: the time at which this object was created.
-    /// </summary>
+    /// <summary>Gets the random seed for delays, jitter and manager selection. The default is this instance's creation timestamp.</summary>
     public ulong Seed { get; init; } = unchecked((ulong)TimeProvider.System.GetTimestamp());
 
     /// <summary>Gets the directory in which the node stores the cluster state while it is a manager.</summary>
@@ -52,29 +54,31 @@ public sealed class SwarmNodeDependencies
     /// <summary>Gets the options for consensus between managers. </summary>
     public ManagerConsensusOptions Consensus { get; init; } = new();
 
-    /// <summary>Gets the options of the manager part. The node sets the advertised address itself.</summary>
+    /// <summary>Gets the manager options. The node fills in the advertised address.</summary>
     public SwarmManagerOptions Manager { get; init; } = new();
 
-    /// <summary>Gets the options of the agent. The node sets the node id, the hostname and the labels itself.</summary>
+    /// <summary>Gets the agent options. The node fills in the node ID, host name and labels.</summary>
     public SwarmAgentOptions Agent { get; init; } = new();
 
     /// <summary>
-    /// Gets the discovery of managers. It is used in addition to <see cref="NodeClusterOptions.JoinAddress"/>. Default: the peers, or
-    /// null if the node has none.
+    /// Gets the manager discovery provider, which supplements <see cref="NodeClusterOptions.JoinAddress"/>. If null, the node uses its
+    /// peers, if any.
     /// </summary>
     public IManagerDiscovery? Discovery { get; init; }
 
-    /// <summary>Gets the names and addresses that the machine knows. Default: those of the operating system.</summary>
+    /// <summary>Gets the source of name resolution and local addresses. The default is the operating system.</summary>
     internal MachineNetwork Network
     {
         get => field ??= MachineNetwork.For(Transport);
         init;
     }
 
-    /// <summary>Gets the factory for the meter of the node's metrics. Default: the node creates its own meter.</summary>
+    /// <summary>Gets the meter factory for node metrics. By default, the node creates its own meter.</summary>
     public IMeterFactory? Meters { get; init; }
 
-    /// <summary>Gets the factory for loggers. Lines of Raft, the store and leases reach it on a thread of their own. Default: no logging.</summary>
+    /// <summary>
+    /// Gets the logger factory. Raft, store and lease messages are written on a separate thread. By default, nothing is logged.
+    /// </summary>
     public ILoggerFactory Loggers
     {
         get;
@@ -87,6 +91,8 @@ public sealed class SwarmNodeDependencies
     /// <summary>Gets whether this is an application without peers whose state directory is deleted with its container.</summary>
     internal bool LacksVolume { get; init; }
 
-    /// <summary>Gets how long a peer waits at its stop for another node to take its vote. Platforms usually kill a host after 30 s.</summary>
+    /// <summary>
+    /// Gets how long a stopping peer waits for another node to take over its vote. Platforms usually kill a host after 30 seconds.
+    /// </summary>
     internal TimeSpan HandoverTimeout { get; init; } = DefaultHandoverTimeout;
 }

@@ -92,7 +92,7 @@ public static class ConfigurationReader
             ? value
             : throw Invalid(key, $"must be one of {string.Join(", ", Enum.GetNames<T>())}");
 
-    // .NET would read a number without a colon as days.
+    // Require a colon, because TimeSpan parses a bare number as days.
     private static TimeSpan ParseDuration(IConfigurationSection key, string text)
     {
         return
@@ -102,7 +102,7 @@ public static class ConfigurationReader
             : throw Invalid(key, "must be a time such as 90s or 00:01:30");
     }
 
-    // Such as "Listen" and "ListenAddress" for "Addresses:Listen", or "RetryDelay" for "Retry:Delay".
+    // Matches near misses, such as "Listen" or "ListenAddress" for "Addresses:Listen", and "RetryDelay" for "Retry:Delay".
     private static bool Resembles(string path, string key)
     {
         string name = path.Split(':')[^1];

@@ -4,36 +4,36 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>The first settings of a cluster. They have an effect only on the node that creates it. Not thread-safe.</summary>
+/// <summary>The initial settings for a new cluster. They apply only on the node that creates it. Not thread-safe.</summary>
 public sealed class NewClusterOptions
 {
-    /// <summary>Gets or sets whether managers are locked from the start, if this node creates a cluster.</summary>
-    /// <value>Default: false.</value>
+    /// <summary>Gets or sets whether a new cluster is created with manager autolock enabled.</summary>
+    /// <value>The default is false.</value>
     public bool AutoLock { get; set; }
 
     /// <summary>
-    /// Gets or sets the external authorities that sign the certificates of nodes, if this node creates a cluster. They must have the root
-    /// certificate and the key of the new cluster, or name their own root certificate.
+    /// Gets or sets the external CAs that sign node certificates in a new cluster. Each must either hold the cluster's root certificate and
+    /// key or specify its own root certificate.
     /// </summary>
-    /// <value>Default: none. The managers sign the certificates.</value>
+    /// <value>Empty by default, in which case the managers sign certificates.</value>
     public IReadOnlyList<ExternalCA> ExternalAuthorities { get; set; } = [];
 
     /// <summary>
-    /// Gets or sets the ranges from which networks get their IPv4 subnets, if this node creates a cluster.
-    /// Networks can also request a subnet. Use ranges that nothing else in your network uses.
+    /// Gets or sets the ranges from which a new cluster allocates IPv4 subnets to networks that don't specify one. Choose ranges that are
+    /// unused elsewhere on your network.
     /// </summary>
-    /// <value>Default: <c>10.0.0.0/8</c>.</value>
+    /// <value>The default is <c>10.0.0.0/8</c>.</value>
     public IReadOnlyList<string> AddressPools { get; set; } = [AddressPoolRules.Default];
 
     /// <summary>
-    /// Gets or sets the prefix length of the IPv4 subnets from <see cref="AddressPools"/>, if this node creates a cluster. A subnet with
-    /// the prefix length 24 has addresses for about 250 tasks.
+    /// Gets or sets the prefix length of the IPv4 subnets that a new cluster allocates from <see cref="AddressPools"/>. A /24 subnet has
+    /// room for about 250 tasks.
     /// </summary>
-    /// <value>Default: 24. From 8 to 29.</value>
+    /// <value>From 8 to 29. The default is 24.</value>
     public int SubnetSize { get; set; } = AddressPoolRules.DefaultSubnetSize;
 
-    /// <summary>Gets or sets the UDP port for traffic between tasks on different nodes, if this node creates a cluster.</summary>
-    /// <value>Default: 4789. From 1024 to 49151.</value>
+    /// <summary>Gets or sets the UDP port that a new cluster uses for traffic between tasks on different nodes.</summary>
+    /// <value>From 1024 to 49151. The default is 4789.</value>
     public int DataPathPort { get; set; } = (int)DataPath.DefaultPort;
 
     internal NewClusterOptions Copy()

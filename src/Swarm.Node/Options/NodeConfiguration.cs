@@ -7,7 +7,7 @@ using static Swarm.Hosting.ConfigurationReader;
 
 namespace Swarm.Hosting;
 
-/// <summary>Reads <see cref="SwarmNodeOptions"/> from a configuration.</summary>
+/// <summary>Binds <see cref="SwarmNodeOptions"/> from configuration.</summary>
 internal static class NodeConfiguration
 {
     private static readonly Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>> Setters = new()
@@ -59,10 +59,10 @@ internal static class NodeConfiguration
         ["Tasks:StopOnShutdown"] = static (options, key) => options.Tasks.StopOnShutdown = ReadBoolean(key),
     };
 
-    /// <summary>Gets the path of each option.</summary>
+    /// <summary>Gets the configuration path of every option.</summary>
     public static IEnumerable<string> Keys => Setters.Keys;
 
-    /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value has the wrong form.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: a key is unknown, or its value is malformed.</exception>
     public static void Bind(IConfiguration configuration, SwarmNodeOptions options, params string[] featureSections)
     {
         var setters = new Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>>(Setters, StringComparer.OrdinalIgnoreCase);
@@ -80,8 +80,10 @@ internal static class NodeConfiguration
         && !name.Contains(':', StringComparison.Ordinal)
         && !Keys.Any(key => key.Split(':')[0].Equals(name, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Rejects a variable such as <c>Swarm_Peers</c>. Otherwise each host would silently create its own cluster.</summary>
-    /// <exception cref="SwarmException">InvalidArgument: the name of a variable has only one underscore.</exception>
+    /// <summary>
+    /// Rejects a mistyped environment variable such as <c>Swarm_Peers</c>, which would make each host silently create its own cluster.
+    /// </summary>
+    /// <exception cref="SwarmException">InvalidArgument: the variable name has one underscore instead of two.</exception>
     public static void CheckUnderscores(IConfiguration root, IConfigurationSection section)
     {
         if (root.GetSection($"{section.Path}_Peers") is { Value.Length: > 0 } wrong && !section.GetSection("Peers").Exists())
@@ -90,7 +92,7 @@ internal static class NodeConfiguration
         }
     }
 
-    // A variable that a deployment has not filled would give each host its own cluster.
+    // Reject an empty list, because a deployment variable left blank would give each host its own cluster.
     private static string[] ReadPeers(IConfigurationSection key) =>
         ReadList(key) is { Length: > 0 } peers
             ? peers

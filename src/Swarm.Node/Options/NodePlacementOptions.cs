@@ -3,33 +3,33 @@ using Swarm.Api;
 
 namespace Swarm.Hosting;
 
-/// <summary>Which tasks and which work a node gets. Not thread-safe.</summary>
+/// <summary>Options that control which tasks and other work are placed on a node. Not thread-safe.</summary>
 public sealed class NodePlacementOptions
 {
     /// <summary>Gets or sets the initial availability of the node.</summary>
-    /// <value>Default: active, so the node can receive tasks immediately.</value>
+    /// <value>The default is active, so the node can receive tasks immediately.</value>
     public NodeSpec.Types.Availability Availability { get; set; } = NodeSpec.Types.Availability.Active;
 
-    /// <summary>Gets the labels of the engine, for constraints <c>engine.labels.KEY</c>.</summary>
-    /// <value>Default: none.</value>
+    /// <summary>Gets the engine labels, which are matched by <c>engine.labels.KEY</c> constraints.</summary>
+    /// <value>Empty by default.</value>
     public IDictionary<string, string> EngineLabels { get; private set; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>
-    /// Gets or sets the generic resources of this machine, for example <c>gpu=GPU-1</c>, <c>fuse=/dev/fuse</c> or <c>license=3</c>. Tasks
-    /// can reserve them. Containers get the devices of the names that they reserved.
+    /// Gets or sets the generic resources that tasks can reserve on this machine, such as <c>gpu=GPU-1</c>, <c>fuse=/dev/fuse</c> or
+    /// <c>license=3</c>. Containers get access to the devices they reserve.
     /// </summary>
-    /// <value>Default: none. Each entry is NAME=VALUE. A whole number is a count, and any other value names one item.</value>
+    /// <value>NAME=VALUE entries, where an integer is a count and any other value identifies one item. Empty by default.</value>
     public IReadOnlyList<string> GenericResources { get; set; } = [];
 
     /// <summary>
-    /// Gets or sets whether replicas, keys and leader-only work spread by themselves, for example after a host has joined.
-    /// Use the same value on all hosts.
+    /// Gets or sets whether replicas, keys and leader-only work are rebalanced automatically, for example after a host joins. Use the same
+    /// value on all hosts.
     /// </summary>
-    /// <value>Default: <see cref="RebalanceMode.Automatic"/>.</value>
+    /// <value>The default is <see cref="RebalanceMode.Automatic"/>.</value>
     public RebalanceMode Rebalance { get; set; }
 
     /// <summary>Gets or sets a name that reserves this node: it runs only tasks that ask for it with <c>OnReservedNodes</c>.</summary>
-    /// <value>Up to 63 letters, digits, '-' and '_'. Default: empty, so the node is not reserved.</value>
+    /// <value>Up to 63 letters, digits, hyphens and underscores. The default is empty, which leaves the node unreserved.</value>
     public string ReservedFor { get; set; } = "";
 
     internal NodePlacementOptions Copy()

@@ -5,15 +5,13 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>
-/// Parses the generic resources of a node. SwarmKit's <c>--generic-node-resources</c> has the same format. Thread-safe.
-/// </summary>
+/// <summary>Parses a node's generic resources, in the format of SwarmKit's <c>--generic-node-resources</c>. Thread-safe.</summary>
 /// <remarks>
-/// <para>KIND=COUNT is a number of equal resources, for example <c>license=3</c>. KIND=NAME is one resource with a name, and each task gets
-/// other names, for example <c>gpu=GPU-1,gpu=GPU-2</c>.</para>
-/// <para>If the name is the path of a device file, such as <c>fuse=/dev/fuse</c>, the container of the task gets this device. Several paths
-/// are separated by <c>+</c>. The name can also be a device of the Container Device Interface, such as
-/// <c>gpu=nvidia.com/gpu=0</c>, or the UUID of a GPU of NVIDIA.</para>
+/// <para>KIND=COUNT declares interchangeable resources, such as <c>license=3</c>. KIND=NAME declares a named resource that is assigned to
+/// one task at a time, such as <c>gpu=GPU-1,gpu=GPU-2</c>.</para>
+/// <para>If the name is a device path, as in <c>fuse=/dev/fuse</c>, the device is exposed to the task's container. Separate multiple paths
+/// with <c>+</c>. The name can also be a Container Device Interface device, as in <c>gpu=nvidia.com/gpu=0</c>, or an NVIDIA GPU
+/// UUID.</para>
 /// </remarks>
 internal static class NodeResourceText
 {
@@ -29,12 +27,10 @@ internal static class NodeResourceText
         "the node has several values for {0}: use one number, or a different name for each resource"
     );
 
-    /// <summary>Parses the resources of a node.</summary>
-    /// <param name="texts">Texts with one or more resources, separated by commas.</param>
-    /// <returns>The resources, in the order of the texts.</returns>
-    /// <exception cref="SwarmException">
-    /// <see cref="Format"/> or <see cref="Mixed"/>: a text has another format.
-    /// </exception>
+    /// <summary>Parses resource declarations.</summary>
+    /// <param name="texts">Strings that each contain one or more comma-separated resources.</param>
+    /// <returns>The resources, in input order.</returns>
+    /// <exception cref="SwarmException">The input violates <see cref="Format"/> or <see cref="Mixed"/>.</exception>
     public static IReadOnlyList<GenericResource> Parse(IEnumerable<string> texts)
     {
         ArgumentNullException.ThrowIfNull(texts);

@@ -1,30 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>How a node uses its state directory. Not thread-safe.</summary>
+/// <summary>Options for a node's state directory. Not thread-safe.</summary>
 public sealed class NodeStorageOptions
 {
     /// <summary>
-    /// Gets or sets how long the application waits if another process uses its <see cref="SwarmNodeOptions.StateDirectory"/>. IIS, for example, starts the new
-    /// process before it stops the old one.
+    /// Gets or sets how long to wait for another process to release the <see cref="SwarmNodeOptions.StateDirectory"/>. IIS, for example,
+    /// starts the new process before it stops the old one.
     /// </summary>
-    /// <value>Default: 90 s. At least 0.</value>
+    /// <value>A non-negative duration. The default is 90 seconds.</value>
     public TimeSpan LockTimeout { get; set; } = TimeSpan.FromSeconds(90);
 
     /// <summary>
-    /// Gets or sets whether the state directory is deleted with this host, as in a container without a volume. Such a node leaves its cluster
-    /// when it stops normally, and another node takes its vote. If it is killed, the cluster replaces it within seconds. Needs
+    /// Gets or sets whether the state directory is deleted with this host, as in a container without a volume. On graceful shutdown, an
+    /// ephemeral node hands over its vote and leaves the cluster. If it is killed, the cluster replaces it within seconds. Requires
     /// <see cref="SwarmNodeOptions.Peers"/>.
     /// </summary>
     /// <value>
-    /// Default: null. The node is then ephemeral if it runs in a Linux container, and its directory is on the file system of the container,
-    /// in memory, or in an <c>emptyDir</c> of Kubernetes. Peers with loopback addresses are not. Set true for virtual machines that a deployment replaces.
-    /// A single host is never ephemeral, but warns about such a directory unless this is false.
+    /// The default is null, which treats a node as ephemeral if it runs in a Linux container with its directory on the container file
+    /// system, in memory or in a Kubernetes <c>emptyDir</c>, unless the peers use loopback addresses. Set it to true for virtual machines
+    /// that deployments replace. A single host is never ephemeral, but warns about such a directory unless this is false.
     /// </value>
     public bool? IsEphemeral { get; set; }
 
-    /// <summary>Gets or sets the unlock key of the cluster (SWMKEY-1-…). A locked manager needs it to start.</summary>
-    /// <value>Default: null.</value>
+    /// <summary>Gets or sets the cluster's unlock key (SWMKEY-1-…), which a locked manager needs in order to start.</summary>
+    /// <value>The default is null.</value>
     public string? UnlockKey { get; set; }
 
     internal NodeStorageOptions Copy() => (NodeStorageOptions)MemberwiseClone();

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>Validates the options when the host starts, and not only at their first use.</summary>
+/// <summary>Validates the options at host startup rather than on first use.</summary>
 internal sealed class SwarmNodeOptionsValidator : IValidateOptions<SwarmNodeOptions>
 {
     public ValidateOptionsResult Validate(string? name, SwarmNodeOptions options)

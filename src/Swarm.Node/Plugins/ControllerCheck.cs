@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>Shows a mistake in a controller of the application when the host starts. The leader creates it much later.</summary>
+/// <summary>Validates custom controllers at host startup, since the leader may not create them until much later.</summary>
 internal sealed class ControllerCheck(IServiceProvider services) : HostFeature
 {
     internal override void Validate() => ManagerExtensions.CheckControllers(services);

@@ -8,12 +8,12 @@ using Swarm.Store;
 
 namespace Swarm.Hosting;
 
-/// <summary>Passes the controllers, reactors and placement plugins of the application to the manager part.</summary>
+/// <summary>Passes the application's controllers, reactors and placement plugins to the manager.</summary>
 internal static class ManagerExtensions
 {
     /// <summary>Adds everything that the application registered.</summary>
-    /// <param name="options">The options of the manager part.</param>
-    /// <param name="services">The services of the application.</param>
+    /// <param name="options">The manager options.</param>
+    /// <param name="services">The application's service provider.</param>
     /// <exception cref="SwarmException">InvalidArgument: a registration would have no effect, or a plugin is not valid.</exception>
     public static void AddTo(SwarmManagerOptions options, IServiceProvider services)
     {
@@ -43,7 +43,7 @@ internal static class ManagerExtensions
 
         options.PlacementPlugins = [.. options.PlacementPlugins, .. CreatePlugins(services)];
 
-        // The same options can belong to a node that starts again, with new services.
+        // A restarted node may reuse these options with a new service provider, so replace the drivers added earlier.
         if (options.Dispatcher.SecretDriver is null or SecretDrivers)
         {
             options.Dispatcher.SecretDriver = CreateSecretDrivers(services);
@@ -51,12 +51,12 @@ internal static class ManagerExtensions
     }
 
     /// <summary>
-    /// Creates each controller once. The leader creates them much later, so this shows a mistake when the host starts. Call this after the
-    /// node was created, because a controller can depend on it.
+    /// Instantiates each controller so that errors surface at startup rather than later on the leader. Call after the node is created,
+    /// because controllers may depend on it.
     /// </summary>
-    /// <param name="services">The services of the application.</param>
+    /// <param name="services">The application's service provider.</param>
     /// <exception cref="SwarmException">InvalidArgument: two controllers have the same name.</exception>
-    /// <exception cref="InvalidOperationException">A dependency of a controller is not registered.</exception>
+    /// <exception cref="InvalidOperationException">A controller dependency is not registered.</exception>
     public static void CheckControllers(IServiceProvider services)
     {
         HashSet<string> names = new(SwarmManager.GetControllerNames([]), StringComparer.Ordinal);
@@ -75,7 +75,7 @@ internal static class ManagerExtensions
         }
     }
 
-    // A worker can become a manager later. So check the plugins on all nodes, and when the host starts.
+    // Validate plugins at startup on every node, since a worker may be promoted later.
     private static IPlacementPlugin[] CreatePlugins(IServiceProvider services)
     {
         IPlacementPlugin[] plugins = [.. services.GetServices<PlacementPluginRegistration>().Select(r => r.Create(services))];

@@ -13,10 +13,10 @@ using Swarm.Manager;
 namespace Swarm.Hosting.Secrets;
 
 /// <summary>
-/// Calls secret drivers that use the plugin protocol of Docker: JSON over HTTP. A driver is the socket NAME.sock in a folder, or its address
-/// is in the file NAME.spec. Each call searches again, so a driver can start after the manager. Thread-safe.
+/// Calls secret drivers through Docker's plugin protocol (JSON over HTTP). A driver is located by a NAME.sock socket or a NAME.spec file
+/// containing its address. The lookup runs on every call, so drivers can start after the manager. Thread-safe.
 /// </summary>
-/// <param name="folders">The folders, in the order of the search.</param>
+/// <param name="folders">The directories to search, in order.</param>
 internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriver
 {
     private const string Capability = "secretprovider";
@@ -24,7 +24,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 
     private static readonly MediaTypeHeaderValue MediaType = new("application/vnd.docker.plugins.v1.2+json");
 
-    /// <summary>The folders in which Docker Engines search for plugins.</summary>
+    /// <summary>Gets the directories that Docker Engine searches for plugins.</summary>
     public static IReadOnlyList<string> DockerFolders { get; } = ["/run/docker/plugins", "/etc/docker/plugins", "/usr/lib/docker/plugins"];
 
     public async Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken)
@@ -73,7 +73,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
     {
         using JsonContent content = JsonContent.Create(request, SecretPluginJson.Default.SecretPluginRequest, MediaType);
 
-        // Many plugins are small programs that cannot read a body of unknown length.
+        // Buffer to set Content-Length, because many simple plugins can't read a chunked body.
         await content.LoadIntoBufferAsync(cancellationToken);
         using HttpResponseMessage response = await client.PostAsync(new Uri(path, UriKind.Relative), content, cancellationToken);
         string text = await response.Content.ReadAsStringAsync(cancellationToken);
@@ -150,11 +150,9 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{file} must contain unix:///PATH or tcp://HOST:PORT");
 }
 
-/// <summary>
-/// Selects the driver of a secret by its name: a driver of the application, or a plugin in the folders of Docker. Thread-safe.
-/// </summary>
-/// <param name="own">The drivers of the application by name.</param>
-/// <param name="plugins">Searches for all other drivers.</param>
+/// <summary>Dispatches to a secret's driver by name, preferring the application's drivers over Docker plugins. Thread-safe.</summary>
+/// <param name="own">The application's drivers, keyed by name.</param>
+/// <param name="plugins">The fallback for all other drivers.</param>
 internal sealed class SecretDrivers(IReadOnlyDictionary<string, ISecretDriver> own, SecretPlugins plugins) : ISecretDriver
 {
     public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken)
@@ -166,7 +164,7 @@ internal sealed class SecretDrivers(IReadOnlyDictionary<string, ISecretDriver> o
     }
 }
 
-/// <summary>A request to a secret driver. Docker's plugin protocol defines the names. Empty fields are not sent.</summary>
+/// <summary>A request to a secret driver. Field names follow Docker's plugin protocol, and null fields are omitted.</summary>
 internal sealed record SecretPluginRequest
 {
     public string? SecretName { get; init; }
@@ -232,10 +230,10 @@ internal sealed record SecretPluginEndpoint(int Mode, IReadOnlyList<SecretPlugin
 /// <summary>A published port.</summary>
 internal sealed record SecretPluginPort(string Name, int Protocol, uint TargetPort, uint PublishedPort, int PublishMode);
 
-/// <summary>The interfaces of a plugin.</summary>
+/// <summary>The interfaces that a plugin implements.</summary>
 internal sealed record SecretPluginManifest(IReadOnlyList<string>? Implements);
 
-/// <summary>The response of a secret driver. The data is in base64.</summary>
+/// <summary>A secret driver's response. The value is base64-encoded on the wire.</summary>
 internal sealed record SecretPluginResponse(byte[]? Value, string? Err);
 
 /// <summary>Serializes messages without reflection.</summary>

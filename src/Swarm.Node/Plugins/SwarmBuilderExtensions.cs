@@ -12,22 +12,22 @@ using Swarm.Store;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Configures how a node finds its cluster, and adds plugins and extensions of the managers.</summary>
+/// <summary>Extension methods for configuring manager discovery and adding plugins and manager extensions.</summary>
 public static class SwarmBuilderExtensions
 {
     /// <summary>Sets a fixed list of managers.</summary>
-    /// <param name="addresses">Addresses as HOST:PORT.</param>
+    /// <param name="addresses">The manager addresses, in HOST:PORT format.</param>
     public static ISwarmBuilder UseManagers(this ISwarmBuilder builder, params string[] addresses) =>
         builder.UseManagerDiscovery(_ => new StaticManagerDiscovery(addresses));
 
-    /// <summary>Finds the managers with a DNS name.</summary>
+    /// <summary>Discovers managers by resolving a DNS name.</summary>
     /// <param name="name">The DNS name.</param>
     /// <param name="port">The port on which the managers listen.</param>
     public static ISwarmBuilder UseManagersFromDns(this ISwarmBuilder builder, string name, int port) =>
         builder.UseManagerDiscovery(_ => new DnsManagerDiscovery(name, port));
 
-    /// <summary>Finds the managers with your own discovery. The last call replaces earlier calls.</summary>
-    /// <param name="create">Creates the discovery.</param>
+    /// <summary>Uses a custom manager discovery provider, replacing any configured earlier.</summary>
+    /// <param name="create">A factory that creates the provider.</param>
     public static ISwarmBuilder UseManagerDiscovery(this ISwarmBuilder builder, Func<IServiceProvider, IManagerDiscovery> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -37,14 +37,14 @@ public static class SwarmBuilderExtensions
     }
 
     /// <summary>
-    /// Adds a controller, which writes the difference between the desired state and the current state to the store. The leader creates a
-    /// new instance for each leadership term. Add it on all nodes that can become managers.
+    /// Adds a controller, which updates the store to bring the current state in line with the desired state. The leader creates a new
+    /// instance for each leadership term. Add it on all nodes that can become managers.
     /// </summary>
     /// <remarks>
-    /// The host also creates one instance when it starts, to check the dependencies. Do not register the type as a service. The name of the
-    /// controller must be unique among all controllers, also those of the library. Otherwise the host does not start.
+    /// The host also creates an instance at startup to validate its dependencies. Do not register the type as a service. Startup fails if
+    /// the controller shares its name with another, including a built-in one.
     /// </remarks>
-    /// <typeparam name="T">The type of the controller. Its constructor can have singletons of the application as parameters.</typeparam>
+    /// <typeparam name="T">The controller type. Its constructor can take singleton services.</typeparam>
     public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -70,10 +70,10 @@ public static class SwarmBuilderExtensions
     }
 
     /// <summary>
-    /// Adds a reactor, which follows the committed changes of the cluster and can have effects outside of it. The leader creates a new
-    /// instance for each leadership term, and disposes it at the end of the term. Add it on all nodes that can become managers.
+    /// Adds a reactor, which observes committed cluster changes and may have external side effects. The leader creates an instance for each
+    /// leadership term and disposes it when the term ends. Add it on all nodes that can become managers.
     /// </summary>
-    /// <typeparam name="T">The type of the reactor. Its constructor can have singletons of the application as parameters.</typeparam>
+    /// <typeparam name="T">The reactor type. Its constructor can take singleton services.</typeparam>
     [Experimental("SWARM001")]
     public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
@@ -130,7 +130,7 @@ public static class SwarmBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, T>());
 
-        // A feature is reason enough to run a node, and every node needs an executor.
+        // Every node needs an executor, even one that only hosts a feature.
         return EnsureExecutor(builder);
     }
 
@@ -150,12 +150,10 @@ public static class SwarmBuilderExtensions
     }
 
     /// <summary>
-    /// Adds a placement plugin, which takes part in the selection of nodes for tasks. It is created once, together with the node. Add it on
-    /// all nodes that can become managers. If the managers have different plugins, the leader logs it.
+    /// Adds a placement plugin, which helps the scheduler choose nodes for tasks. A single instance is created with the node. Add it on all
+    /// nodes that can become managers. The leader logs any mismatch between managers.
     /// </summary>
-    /// <typeparam name="T">
-    /// The type of the plugin. Its constructor can have singletons of the application as parameters, but not the node or its client.
-    /// </typeparam>
+    /// <typeparam name="T">The plugin type. Its constructor can take singleton services, but not the node or its client.</typeparam>
     public static ISwarmBuilder AddPlacementPlugin<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -167,13 +165,11 @@ public static class SwarmBuilderExtensions
     }
 
     /// <summary>
-    /// Adds a secret driver, which gets the data of secrets from another program. It is created once, together with the node. Add it on all
+    /// Adds a secret driver, which fetches secret values from an external system. A single instance is created with the node. Add it on all
     /// nodes that can become managers.
     /// </summary>
-    /// <remarks>A secret uses the driver if its spec contains the name: <c>swarmctl secret create --driver NAME</c>.</remarks>
-    /// <typeparam name="T">
-    /// The type of the driver. Its constructor can have singletons of the application as parameters, but not the node or its client.
-    /// </typeparam>
+    /// <remarks>A secret selects its driver by name: <c>swarmctl secret create --driver NAME</c>.</remarks>
+    /// <typeparam name="T">The driver type. Its constructor can take singleton services, but not the node or its client.</typeparam>
     /// <param name="name">The name of the driver.</param>
     [Experimental("SWARM001")]
     public static ISwarmBuilder AddSecretDriver<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
@@ -191,10 +187,10 @@ public static class SwarmBuilderExtensions
     }
 
     /// <summary>
-    /// Adds a storage plugin for cluster volumes. The plugin is a program on this machine that uses the Container Storage Interface (CSI). It
-    /// does not have to run when the node starts. Add it on all nodes that can become managers, and on all nodes whose tasks use its volumes.
+    /// Adds a Container Storage Interface (CSI) plugin for cluster volumes. The plugin is a local process, which may start after the node.
+    /// Add it on all nodes that can become managers or whose tasks use its volumes.
     /// </summary>
-    /// <param name="name">The name. Volumes select their plugin by this name.</param>
+    /// <param name="name">The name that volumes use to select the plugin.</param>
     /// <param name="socketPath">The path of the Unix socket on which the plugin listens.</param>
     public static ISwarmBuilder AddVolumePlugin(this ISwarmBuilder builder, string name, string socketPath)
     {
@@ -208,6 +204,6 @@ public static class SwarmBuilderExtensions
         return builder;
     }
 
-    // Extending the leader is reason enough to run a node, but every node needs an executor.
+    // Every node needs an executor, even one that only hosts leader extensions.
     private static ISwarmBuilder EnsureExecutor(ISwarmBuilder builder) => builder.UseInProcessExecutor(static _ => { });
 }

@@ -10,7 +10,7 @@ namespace Swarm.Hosting;
 /// <summary>Identifies the running application by its entry assembly.</summary>
 internal static class ApplicationBuild
 {
-    /// <summary>Gets the informational version. Without one, gets the assembly version or 0.0.0.</summary>
+    /// <summary>Gets the informational version, falling back to the assembly version and then 0.0.0.</summary>
     /// <exception cref="InvalidOperationException">The informational version is not a semantic version.</exception>
     public static NuGetVersion Version => FindVersion(Assembly.GetEntryAssembly());
 

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>Writes the services that the application has declared, each time its node becomes a manager.</summary>
+/// <summary>Applies the application's service declarations whenever its node becomes a manager.</summary>
 internal sealed class DeclarationFeature(SwarmNode node, ServiceDeclarer declarer, IHostApplicationLifetime lifetime) : HostFeature
 {
     public override IEnumerable<string> Problems => declarer.Problem is { Length: > 0 } problem ? [problem] : [];
@@ -35,8 +35,8 @@ internal sealed class DeclarationFeature(SwarmNode node, ServiceDeclarer declare
         }
         catch (SwarmException)
         {
-            // The node must continue. After a power failure, the first manager has no leader, and the others need its vote. In a new
-            // cluster, an operator can create secrets only while a manager runs.
+            // Don't fail startup. After a power outage, the other managers need this one's vote to elect a leader, and in a new cluster an
+            // operator needs a running manager to create missing secrets.
             RunUntilStop(declarer.DeclareInBackgroundAsync);
         }
     }

@@ -11,18 +11,18 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting;
 
-/// <summary>A service that the application declares, with the version of the declaration. Immutable.</summary>
+/// <summary>A versioned service declared by the application. Immutable.</summary>
 internal sealed class ServiceDeclaration
 {
     /// <summary>
-    /// The label of a declared service. It contains the version and a digest of the declared spec. So a manager recognizes a changed
-    /// declaration, even if an operator has changed the service.
+    /// The label that holds the declaration's version and spec digest, so that a changed declaration is detected even after an operator has
+    /// edited the service.
     /// </summary>
     public const string Label = DeployedReplicas.DeclarationLabel;
 
     /// <summary>
-    /// The label with the start time of the program that wrote the service, in milliseconds since 1970. It exists only where versions do not
-    /// decide which program wins.
+    /// The label that holds the start time of the process that wrote the service, in Unix milliseconds. Set only when precedence is not
+    /// decided by version.
     /// </summary>
     public const string StartLabel = DeployedReplicas.DeclarationStartLabel;
 
@@ -34,7 +34,7 @@ internal sealed class ServiceDeclaration
     private readonly string _digest;
 
     /// <summary>Creates a declaration.</summary>
-    /// <param name="spec">The spec of the service. It is copied.</param>
+    /// <param name="spec">The service spec, which is copied.</param>
     /// <param name="version">The version of the declaration.</param>
     public ServiceDeclaration(ServiceSpec spec, NuGetVersion version)
     {
@@ -44,7 +44,7 @@ internal sealed class ServiceDeclaration
         Spec.Annotations ??= new Annotations();
         if (Spec.Task is { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic, Generic.Kind: RuntimePlugins.InProcess })
         {
-            // The code of the task is part of the program. So the task needs a node whose program has the same version.
+            // In-process tasks run application code, so constrain them to nodes with the same version.
             Spec.Task.Placement ??= new Placement();
             Spec.Task.Placement.Constraints.Add($"{ApplicationLabels.ConstraintPrefix}{Name} == {Version}");
         }
@@ -60,15 +60,15 @@ internal sealed class ServiceDeclaration
 
     public string Version => _version.ToNormalizedString();
 
-    /// <summary>Gets the label of a node whose program declares this service. Its value is the version.</summary>
+    /// <summary>Gets the engine label that marks nodes declaring this service. Its value is the version.</summary>
     public string EngineLabel => ApplicationLabels.ServicePrefix + Name;
 
     /// <summary>Creates a declaration with the same version and a changed spec.</summary>
-    /// <param name="change">Creates the new spec from a copy of the spec that the program has declared.</param>
+    /// <param name="change">Builds the new spec from a copy of the declared one.</param>
     public ServiceDeclaration With(Func<ServiceSpec, ServiceSpec> change) => new(change(_declared.Clone()), _version);
 
     /// <summary>Compares the declaration with the service in the cluster.</summary>
-    /// <param name="stored">The spec of the service with the same name.</param>
+    /// <param name="stored">The stored spec of the service with the same name.</param>
     public DeclarationStatus GetStatus(ServiceSpec stored)
     {
         string[] label = stored.Annotations.Labels.TryGetValue(Label, out string? text) ? text.Split(' ') : [];
@@ -97,8 +97,8 @@ internal sealed class ServiceDeclaration
     }
 
     /// <summary>
-    /// Gets whether the declaration replaces the service in the cluster. A higher version always does. During development, and with the
-    /// default version, nobody increases the version. There, the program that was started last wins.
+    /// Checks whether this declaration supersedes the stored service. A higher version always does. In development or with the default
+    /// version, where versions aren't incremented, the most recently started process wins.
     /// </summary>
     public bool Replaces(ServiceSpec stored, ApplicationStart start) =>
         GetStatus(stored) switch
@@ -109,7 +109,7 @@ internal sealed class ServiceDeclaration
             _ => false,
         };
 
-    /// <summary>Creates the spec that this program writes to the cluster.</summary>
+    /// <summary>Creates the spec that this process writes to the cluster.</summary>
     public ServiceSpec CreateSpec(ApplicationStart start)
     {
         ServiceSpec spec = Spec.Clone();
@@ -121,7 +121,7 @@ internal sealed class ServiceDeclaration
         return spec;
     }
 
-    /// <summary>Replaces all settings of a service by the declared settings, if the declaration wins.</summary>
+    /// <summary>Overwrites the stored settings if this declaration supersedes them.</summary>
     public void ApplyTo(ServiceSpec stored, ApplicationStart start = default)
     {
         // Another manager may have updated the service since it was read.
@@ -131,12 +131,12 @@ internal sealed class ServiceDeclaration
         }
     }
 
-    /// <summary>Checks whether a node has the version of a stored service, and runs or can return.</summary>
+    /// <summary>Checks whether a node has the stored service's version and is either running or able to come back.</summary>
     public bool MayHaveCodeOf(Api.Objects.Node node, ServiceSpec stored) =>
         !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down)
         && node.Description?.Engine?.Labels.GetValueOrDefault(EngineLabel) == stored.Annotations.Labels[Label].Split(' ')[0];
 
-    /// <summary>Replaces all settings of a service with another version, unless another declaration was written since it was read.</summary>
+    /// <summary>Overwrites a service that has a different version, unless it has been redeclared since it was read.</summary>
     public void TakeOver(ServiceSpec stored, ServiceSpec read, ApplicationStart start)
     {
         if (stored.Annotations.Labels.GetValueOrDefault(Label) == read.Annotations.Labels[Label])
@@ -147,7 +147,7 @@ internal sealed class ServiceDeclaration
 
     private void Overwrite(ServiceSpec stored, ApplicationStart start)
     {
-        // This counter shows how often an operator has forced a run. Another value would start a run.
+        // Preserve a batch job's force-update counter, because changing it would trigger a run.
         TaskSpec task = BatchJobRuns.IsBatchJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
         ServiceSpec deployed = BatchJobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
         stored.Annotations = deployed.Annotations;
@@ -174,7 +174,8 @@ internal sealed class ServiceDeclaration
 
     private bool IsUnversioned(ApplicationStart start) => start.IsDevelopment || Version == DefaultVersion;
 
-    // A program that starts now needs no clock. But a worker with old code can become a manager after weeks, and must not win then.
+    // A process that is starting now is always the latest. Otherwise compare start times, so that a worker promoted weeks later can't
+    // reinstate old code.
     private static bool IsLater(ApplicationStart start, ServiceSpec stored) =>
         start.IsNow
         || !long.TryParse(stored.Annotations.Labels.GetValueOrDefault(StartLabel), CultureInfo.InvariantCulture, out long other)
@@ -192,28 +193,27 @@ internal sealed class ServiceDeclaration
     }
 }
 
-/// <summary>The start of the program that declares services.</summary>
-/// <param name="Time">The time of the start.</param>
-/// <param name="IsNow">True during the start. False if the node becomes a manager later.</param>
-/// <param name="IsDevelopment">True if the program runs in the environment Development.</param>
+/// <summary>Describes the startup of the process that declares services.</summary>
+/// <param name="Time">The start time.</param>
+/// <param name="IsNow">True during startup, or false if the node becomes a manager later.</param>
+/// <param name="IsDevelopment">True in the Development environment.</param>
 internal readonly record struct ApplicationStart(DateTimeOffset Time, bool IsNow, bool IsDevelopment);
 
-/// <summary>The relation between a declared service and the service with the same name in the cluster.</summary>
+/// <summary>How a declaration compares to the stored service of the same name.</summary>
 internal enum DeclarationStatus
 {
-    /// <summary>The cluster has the declared service, with this version and this spec. An operator may have changed it since
-    /// then.</summary>
+    /// <summary>The stored service was declared with the same version and spec, though an operator may have edited it since.</summary>
     Current,
 
     /// <summary>The declaration has a higher version, so it replaces the spec in the cluster.</summary>
     Newer,
 
-    /// <summary>The cluster has the service of a higher version.</summary>
+    /// <summary>The stored service has a higher version.</summary>
     Outdated,
 
-    /// <summary>The declaration has the same version as the service in the cluster, but another spec.</summary>
+    /// <summary>The versions match, but the specs differ.</summary>
     Changed,
 
-    /// <summary>No program declared the service in the cluster.</summary>
+    /// <summary>The stored service did not come from a declaration.</summary>
     Foreign,
 }

@@ -12,8 +12,8 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Creates and updates the declared services when a node becomes a manager. The highest version wins: an older program never replaces the
-/// service of a newer program. <see cref="ServiceDeclaration.Replaces"/> has the exceptions.
+/// Creates and updates declared services when a node becomes a manager. The highest version wins, so an older build does not overwrite a
+/// newer one's service. See <see cref="ServiceDeclaration.Replaces"/> for exceptions.
 /// </summary>
 internal sealed class ServiceDeclarer(
     IEnumerable<ServiceDeclaration> declarations,
@@ -32,10 +32,10 @@ internal sealed class ServiceDeclarer(
     private SwarmManager? _followed;
     private ApplicationStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
 
-    /// <summary>Gets why the services are not written yet. Empty if they are. Thread-safe.</summary>
+    /// <summary>Gets why the declarations have not been applied yet, or an empty string. Thread-safe.</summary>
     public string Problem => _problem;
 
-    /// <summary>Describes one held-back replica of each declared service. Only managers know them. Thread-safe.</summary>
+    /// <summary>Describes up to one held-back replica per declared service. Returns nothing on a worker. Thread-safe.</summary>
     public IEnumerable<string> FindHeldReplicas(SwarmNode node) =>
         node.Manager?.Writer.Committed is { } state
             ? declarations
@@ -44,10 +44,10 @@ internal sealed class ServiceDeclarer(
                 .SelectMany(service => state.TasksByService(service.Id).Select(ReplicaCrashes.Describe).OfType<string>().Take(1))
             : [];
 
-    /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
+    /// <summary>Marks startup as complete. From then on, version ties are decided by process start time.</summary>
     public void EndStart() => _start = _start with { IsNow = false };
 
-    /// <summary>Waits for the hosts with which this node has created the cluster. Otherwise all replicas would start on this host.</summary>
+    /// <summary>Waits for the cluster's other founding hosts, so that replicas don't all start on this one.</summary>
     public async Task WaitForFoundersAsync(SwarmNode node, CancellationToken cancellationToken)
     {
         if (!declarations.Any() || node.Manager?.Writer is not { } writer || AreReady())
@@ -74,11 +74,11 @@ internal sealed class ServiceDeclarer(
             writer.Committed.All<Node>().Count(static n => n.Status?.State == NodeState.Ready) >= node.Context.Membership.Founders;
     }
 
-    /// <summary>Gets whether the services must not be written yet, because the host waits for a restore.</summary>
+    /// <summary>Checks whether declarations must be deferred until a backup is restored.</summary>
     public bool MustWait(SwarmNode node) =>
         node.Context.Options.Recovery.WaitsForRestore && declarations.Any() && node.Manager is { IsRestored: false };
 
-    /// <summary>Writes all declared services that win against the services in the cluster.</summary>
+    /// <summary>Creates missing services and updates those that a declaration supersedes.</summary>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>
     public async Task DeclareAsync(ServiceOperations services, CancellationToken cancellationToken)
     {
@@ -97,12 +97,12 @@ internal sealed class ServiceDeclarer(
                     throw error;
                 }
 
-                // An operator must first create a secret, or free a port or a host name. The other services do not need it.
+                // Continue with the other services. This one needs an operator to create a secret or free a port or host name.
                 missing ??= error;
             }
         }
 
-        // Otherwise each retry for a missing secret would overwrite the services of a program that started later.
+        // Call this before throwing, or each retry would overwrite services declared by a newer process.
         EndStart();
         if (missing is not null)
         {
@@ -110,7 +110,7 @@ internal sealed class ServiceDeclarer(
         }
     }
 
-    /// <summary>Finds the mistakes that do not depend on the state of the cluster. Only they end the start of the host.</summary>
+    /// <summary>Checks for errors that do not depend on cluster state. Only these fail host startup.</summary>
     /// <exception cref="SwarmException">A declaration is not valid.</exception>
     public void Validate()
     {
@@ -127,11 +127,8 @@ internal sealed class ServiceDeclarer(
         }
     }
 
-    /// <summary>
-    /// Writes the declared services after the start of the node. An error cannot end the start of the host any longer. So this method logs
-    /// each error, and tries again while the node is a manager.
-    /// </summary>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <summary>Applies the declarations in the background, logging errors and retrying for as long as the node is a manager.</summary>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task DeclareInBackgroundAsync(SwarmNode node, CancellationToken cancellationToken)
     {
         while (MustWait(node))
@@ -151,7 +148,7 @@ internal sealed class ServiceDeclarer(
             }
             catch (Exception e)
             {
-                // A call can also be cancelled because the manager part has stopped.
+                // Check the token rather than the exception type, because a stopping manager also cancels calls.
                 cancellationToken.ThrowIfCancellationRequested();
                 wait = delay.Next();
                 _problem = e.Message;
@@ -167,10 +164,10 @@ internal sealed class ServiceDeclarer(
     }
 
     /// <summary>
-    /// While an ephemeral node leads, gives its own version to each service for whose version no host has the code. This happens after a
-    /// rollback of the platform. Ephemeral hosts do not return. Call it after each start of the manager part: it ends with this part.
+    /// Handles platform rollbacks. Ephemeral hosts never come back, so an ephemeral leader applies its own declaration to any service whose
+    /// version no host runs. Call after each manager start. Completes when that manager stops.
     /// </summary>
-    /// <exception cref="OperationCanceledException">The host stops.</exception>
+    /// <exception cref="OperationCanceledException">The host is stopping.</exception>
     public async Task FollowRollbacksAsync(SwarmNode node, CancellationToken cancellationToken)
     {
         if (
@@ -183,12 +180,12 @@ internal sealed class ServiceDeclarer(
             return;
         }
 
-        // Each new leader commits an entry, so the feed also reports an election.
+        // Every new leader commits an entry, so the feed also signals elections.
         using FeedReader feed = manager.Writer.Feed.Subscribe(capacity: 1);
         bool hasWorked = false;
         while (hasWorked || await feed.WaitAsync(cancellationToken))
         {
-            // A rollout has many changes. And a write that has failed needs another attempt.
+            // The delay coalesces a rollout's changes and spaces out retries of failed writes.
             await Task.Delay(RollbackInterval, time, cancellationToken);
             while (feed.TryRead(out _))
             {
@@ -276,7 +273,7 @@ internal sealed class ServiceDeclarer(
         await services.ListAsync(new() { Names = { name } }, cancellationToken) is [{ } service, ..] ? service : null;
 }
 
-/// <summary>Log messages of declared services. Event ids and names are part of the public contract.</summary>
+/// <summary>Log messages for declared services. Event IDs and names are part of the public contract.</summary>
 internal static partial class DeclarationLog
 {
     [LoggerMessage(

@@ -14,38 +14,39 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Declares services for the cluster, and runs background services of the application as their tasks.</summary>
+/// <summary>Extension methods for declaring cluster services and running background services as their tasks.</summary>
 public static class SwarmBuilderServiceExtensions
 {
     private const int DefaultMaxReplicas = 10;
 
     /// <summary>
-    /// Runs copies of a background service in the cluster. The method declares a service, and registers the type as the work of its tasks.
-    /// Each task gets a new object from dependency injection, in its own scope. Its constructor can request an
-    /// <see cref="InProcessTaskContext"/> with the name, slot, secrets and log of the task.
+    /// Runs replicas of a background service across the cluster, by declaring a service whose tasks run the given type. Each task gets a
+    /// new instance in its own dependency injection scope. The constructor can take an <see cref="InProcessTaskContext"/> for the task's
+    /// name, slot, secrets and log.
     /// </summary>
     /// <typeparam name="T">
     /// A <see cref="BackgroundService"/>, or another hosted service. Do not add the same type with <c>AddHostedService</c>.
     /// </typeparam>
     /// <param name="name">The name of the service: letters, digits, '-' and '_', at most 63 characters.</param>
-    /// <param name="replicas">The number of copies. Default: 1.</param>
-    /// <param name="version">The version of the declaration, as for <see cref="DeclareService"/>. Default: the version of the
-    /// program.</param>
+    /// <param name="replicas">The number of replicas. The default is 1.</param>
+    /// <param name="version">
+    /// The declaration version, which defaults to the application's version. See <see cref="DeclareService"/>.
+    /// </param>
     /// <param name="configure">
-    /// Changes the service, for example its restart policy: <c>service => service.NeverRestart()</c>. You can use the names of
-    /// secrets and configs instead of their ids.
+    /// Configures the service, for example its restart policy: <c>service => service.NeverRestart()</c>. Secrets and configs can be
+    /// referenced by name or ID.
     /// </param>
     /// <remarks>
-    /// <para>The task ends when <c>ExecuteAsync</c> ends. If it throws an exception, the task fails with this reason. By default, the
-    /// cluster starts a new task after 5 seconds in both cases.</para>
-    /// <para>Add the same work on all hosts. Tasks run only on hosts whose program has the same version.</para>
-    /// <para>Copies move to hosts with fewer copies (<see cref="NodePlacementOptions.Rebalance"/>). The new copy starts before the old copy
-    /// stops. To prevent this for one service, use <c>service => service.Rebalance(false)</c>.</para>
+    /// <para>The task completes when <c>ExecuteAsync</c> returns, or fails with the exception it throws. Either way, the cluster starts a
+    /// replacement after 5 seconds by default.</para>
+    /// <para>Make the same call on every host. Tasks run only on hosts with the same application version.</para>
+    /// <para>Replicas move to hosts that have fewer of them (see <see cref="NodePlacementOptions.Rebalance"/>), with the new replica
+    /// starting before the old one stops. To opt a service out, use <c>service => service.Rebalance(false)</c>.</para>
     /// </remarks>
-    /// <exception cref="ArgumentException">The name is empty, the number of copies is negative, or the version is not valid.</exception>
+    /// <exception cref="ArgumentException">The name is empty, the replica count is negative, or the version is invalid.</exception>
     /// <exception cref="InvalidOperationException">No version was passed, and the application's own version is not valid.</exception>
     /// <exception cref="SwarmException">
-    /// A setting of the service is not valid. <see cref="SwarmException.Reason"/> is the id of a rule in <see cref="SpecRules"/>.
+    /// A service setting is invalid. <see cref="SwarmException.Reason"/> identifies the violated rule in <see cref="SpecRules"/>.
     /// </exception>
     public static ISwarmBuilder AddReplicated<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
@@ -66,19 +67,18 @@ public static class SwarmBuilderServiceExtensions
     }
 
     /// <summary>
-    /// Declares a service. When the node starts as a manager, or becomes a manager later, it creates the service. If the service already
-    /// exists with a lower version, the node updates it to this spec. So a deployment of the program is also an update of the service.
+    /// Declares a service that the node creates when it starts as, or is promoted to, a manager. An existing service with a lower version
+    /// is updated to this spec, so deploying the application also updates the service.
     /// </summary>
-    /// <param name="spec">The spec of the service. It is copied.</param>
+    /// <param name="spec">The service spec, which is copied.</param>
     /// <param name="version">
-    /// The version of the declaration, for example <c>1.4.0</c> or <c>2.0.0-beta.1</c>. The highest version wins. Default: the version of
-    /// the program, which is the informational version of its entry assembly.
+    /// The declaration version, such as <c>1.4.0</c> or <c>2.0.0-beta.1</c>. The highest version wins. The default is the entry assembly's
+    /// informational version.
     /// </param>
     /// <remarks>
-    /// <para>If the version did not change, the service keeps the changes of operators, for example the number of replicas. If the spec
-    /// changed without a new version, the manager logs a warning. But with the version 1.0.0, and in the environment Development, the program
-    /// that was started last wins.</para>
-    /// <para>Tasks of the in-process executor run only on nodes whose program declares the service with the same version.</para>
+    /// <para>While the version stays the same, operator changes such as the replica count are preserved, and a changed spec only logs a
+    /// warning. With version 1.0.0 or in the Development environment, the most recently started process wins instead.</para>
+    /// <para>In-process tasks run only on nodes that declare the same version of the service.</para>
     /// </remarks>
     /// <exception cref="ArgumentException">The version is not valid.</exception>
     /// <exception cref="InvalidOperationException">No version was passed, and the application's own version is not valid.</exception>
@@ -103,19 +103,18 @@ public static class SwarmBuilderServiceExtensions
     }
 
     /// <summary>
-    /// Lets a service of this application scale by itself, on a value of the program. The value is the total of the service, for example the
-    /// length of a queue that all copies share. The number of replicas of <see cref="AddReplicated"/> is the minimum, and can be 0.
+    /// Autoscales a service on an application metric. The metric is a service-wide total, such as the length of a shared queue. The replica
+    /// count passed to <see cref="AddReplicated"/> is the minimum and can be 0.
     /// </summary>
-    /// <param name="name">The name from an earlier call of <see cref="AddReplicated"/> or <c>DeclareService</c>.</param>
+    /// <param name="name">The name of a service previously added with <see cref="AddReplicated"/> or <c>DeclareService</c>.</param>
     /// <param name="total">
-    /// Reads the value. Each host calls it every 5 seconds, also without a copy of the work. The highest value of all hosts counts. If no host
-    /// has a value, because the function throws or returns NaN, the service keeps its copies. For a declared service with containers or
-    /// processes, only the values of managers count.
+    /// Reads the metric. Every host calls it every 5 seconds, even if it runs no replica, and the highest value is used. If it throws or
+    /// returns NaN on all hosts, the replica count is unchanged. For container and process services, only values from managers are used.
     /// </param>
-    /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
-    /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
+    /// <param name="perReplica">The target value per replica. Must be greater than 0.</param>
+    /// <param name="maxReplicas">The maximum number of replicas. Defaults to the service's existing maximum, or 10 if it has none.</param>
     /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
-    /// <exception cref="InvalidOperationException">No service with this name was added before.</exception>
+    /// <exception cref="InvalidOperationException">No service with this name has been added.</exception>
     /// <exception cref="SwarmException">
     /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
     /// </exception>
@@ -132,15 +131,15 @@ public static class SwarmBuilderServiceExtensions
     }
 
     /// <summary>
-    /// Lets a service of this application scale by itself, on a value that the program reads with its services, for example from a database.
-    /// <see cref="ScaleOn(ISwarmBuilder, string, Func{double}, double, int?)"/> has the rules.
+    /// Autoscales a service on a metric that is read asynchronously using application services, such as a database. See
+    /// <see cref="ScaleOn(ISwarmBuilder, string, Func{double}, double, int?)"/> for details.
     /// </summary>
-    /// <param name="name">The name from an earlier call of <see cref="AddReplicated"/> or <c>DeclareService</c>.</param>
-    /// <param name="total">Reads the value. It gets a new scope of the host's services, and has 4 seconds.</param>
-    /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
-    /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
+    /// <param name="name">The name of a service previously added with <see cref="AddReplicated"/> or <c>DeclareService</c>.</param>
+    /// <param name="total">Reads the metric. Each call gets a new service scope and a 4-second timeout.</param>
+    /// <param name="perReplica">The target value per replica. Must be greater than 0.</param>
+    /// <param name="maxReplicas">The maximum number of replicas. Defaults to the service's existing maximum, or 10 if it has none.</param>
     /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
-    /// <exception cref="InvalidOperationException">No service with this name was added before.</exception>
+    /// <exception cref="InvalidOperationException">No service with this name has been added.</exception>
     /// <exception cref="SwarmException">
     /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
     /// </exception>
@@ -180,7 +179,7 @@ public static class SwarmBuilderServiceExtensions
         return builder;
     }
 
-    // Logs the exception of a service that fails, as a host does for its own services.
+    // Logs failures, as the host does for ordinary hosted services.
     private static async Task RunReplicaAsync<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         InProcessTaskContext context,
         CancellationToken stop

@@ -6,7 +6,8 @@ using Microsoft.AspNetCore.Http;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Delays requests with a cookie until the keys are loaded. ASP.NET Core treats a cookie that it cannot decrypt as a missing login.
+/// Delays requests that carry cookies until the keys are loaded, because ASP.NET Core treats a user whose cookie it cannot decrypt as
+/// signed out.
 /// </summary>
 internal sealed class EarlyCookieFilter(SharedKeyRing keys) : IStartupFilter
 {

@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Loads each new version of a shared config into the configuration of the application.</summary>
+/// <summary>Loads each new version of a shared config into the application's configuration.</summary>
 internal sealed class SharedConfigFollower(IServiceProvider services, string name, SharedConfigSource source)
     : SharedDataFollower(services, name)
 {
@@ -20,7 +20,7 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         }
     }
 
-    // The health check can be public. So only the log gets the exception, which can contain values.
+    // The exception may contain config values, so log it but keep it out of the health check, which may be public.
     private (string Problem, Exception? Error) Load(SharedDataCopy copy)
     {
         if (copy.IsPrivate)

@@ -5,18 +5,18 @@ using Microsoft.Extensions.Configuration.Json;
 
 namespace Swarm.Hosting;
 
-/// <summary>The values of a shared config. It is its own provider, so the values survive a rebuild of the configuration.</summary>
+/// <summary>Holds a shared config's values. Acts as both source and provider, so that they survive a configuration rebuild.</summary>
 internal sealed class SharedConfigSource() : JsonStreamConfigurationProvider(new JsonStreamConfigurationSource()), IConfigurationSource
 {
     public IConfigurationProvider Build(IConfigurationBuilder builder) => this;
 
     public override void Load()
     {
-        // The follower always delivers the latest version.
+        // Nothing to load, because SharedConfigFollower pushes the latest version.
     }
 
-    /// <summary>Replaces all values at once. If the JSON is not valid, it throws, and the values stay.</summary>
-    /// <exception cref="AggregateException">A listener of the application has thrown an exception. The values are replaced.</exception>
+    /// <summary>Atomically replaces all values. Invalid JSON throws and leaves them unchanged.</summary>
+    /// <exception cref="AggregateException">A change listener threw an exception. The values were still replaced.</exception>
     public void Replace(ByteString json)
     {
         using var stream = new MemoryStream(json.ToByteArray());

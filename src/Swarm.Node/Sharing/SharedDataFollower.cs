@@ -8,12 +8,14 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>Keeps a local copy of the Data Protection keys, or of one shared config. It starts after the node. Thread-safe.</summary>
+/// <summary>
+/// Keeps a local copy of the Data Protection keys or of one shared config up to date. Starts after the node. Thread-safe.
+/// </summary>
 #pragma warning disable CA1001 // A host can stop its services after it has disposed them. The token source has no timer.
 internal abstract class SharedDataFollower : HostFeature
 #pragma warning restore CA1001
 {
-    /// <summary>How long the application waits for the cluster. This is enough for an election.</summary>
+    /// <summary>How long the application waits for the cluster. Long enough to cover a leader election.</summary>
     protected static readonly TimeSpan Patience = ManagerCalls.MaxOutage;
 
     // A manager responds to a long poll within 12 seconds.
@@ -32,9 +34,9 @@ internal abstract class SharedDataFollower : HostFeature
     private Task? _startWait;
     private bool _isFailing;
 
-    /// <summary>Creates a follower.</summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="config">The name of the config. Empty for the keys.</param>
+    /// <summary>Initializes a new instance.</summary>
+    /// <param name="services">The application's service provider.</param>
+    /// <param name="config">The config name, or empty for the Data Protection keys.</param>
     protected SharedDataFollower(IServiceProvider services, string config)
     {
         Config = config;
@@ -47,17 +49,17 @@ internal abstract class SharedDataFollower : HostFeature
 
     public string Subject => Config.Length == 0 ? "the Data Protection keys" : $"the config {Config}";
 
-    /// <summary>Gets the last data from the cluster. Null while they are unknown.</summary>
+    /// <summary>Gets the latest data from the cluster, or null until the first read succeeds.</summary>
     public SharedDataCopy? Copy => _copy;
 
-    /// <summary>Gets a task that completes when the application has its first data.</summary>
+    /// <summary>Gets a task that completes when the initial data has been loaded.</summary>
     public Task Loaded => _loaded.Task;
 
     public override IEnumerable<string> Problems => _problem is { Length: > 0 } problem ? [problem] : [];
 
     internal override IEnumerable<string> Failures => Loaded.IsCompleted ? [] : [$"this host has not loaded {Subject} yet"];
 
-    /// <summary>Gets whether a tool only inspects the application. No data ever arrive then.</summary>
+    /// <summary>Gets whether the application is only being inspected by a tool, in which case no data will arrive.</summary>
     public bool IsInspected { get; }
 
     protected string Config { get; }
@@ -71,7 +73,7 @@ internal abstract class SharedDataFollower : HostFeature
         _following = _mailbox.RunAsync(FollowAsync);
         _mailbox.Observe(_following);
 
-        // While the node waits for other machines, the web server must start, so that the health check can name them.
+        // Don't hold up the web server while the node is waiting for other machines, so that the health check can report which ones.
         return _node.Status.Phase == SwarmNodePhase.Running ? StartedAsync(cancellationToken) : Task.CompletedTask;
     }
 
@@ -83,8 +85,8 @@ internal abstract class SharedDataFollower : HostFeature
         return WaitForAsync(_following, cancellationToken);
     }
 
-    /// <summary>Waits until a condition is true, at most for <see cref="Patience"/>. Does not throw.</summary>
-    /// <returns>The last value of the condition.</returns>
+    /// <summary>Waits up to <see cref="Patience"/> for a condition to become true. Does not throw.</summary>
+    /// <returns>Whether the condition was met.</returns>
     public async Task<bool> WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
         long started = Time.GetTimestamp();
@@ -97,9 +99,11 @@ internal abstract class SharedDataFollower : HostFeature
     }
 
     /// <summary>Stores a key in the cluster.</summary>
-    /// <param name="key">The XML of the key.</param>
-    /// <param name="onlyIfVersion">If it is not empty, and the cluster has another version of the keys, nothing is stored.</param>
-    /// <exception cref="SwarmException">The key was rejected, or no leader has responded.</exception>
+    /// <param name="key">The key XML.</param>
+    /// <param name="onlyIfVersion">
+    /// The key set version that the cluster must have for the key to be stored, or empty to store it unconditionally.
+    /// </param>
+    /// <exception cref="SwarmException">The key was rejected, or no leader responded.</exception>
     public Task AddKeyAsync(ByteString key, string onlyIfVersion) =>
         _mailbox.RunAsync(async () =>
         {
@@ -112,7 +116,7 @@ internal abstract class SharedDataFollower : HostFeature
         });
 
     /// <summary>
-    /// Gives the data to the application. Runs after each change, and otherwise about every ten seconds, one call at a time.
+    /// Passes the data to the application. Called after each change and otherwise about every ten seconds, never concurrently.
     /// </summary>
     protected abstract Task ApplyAsync(SharedDataCopy copy, bool isNew);
 
@@ -128,7 +132,7 @@ internal abstract class SharedDataFollower : HostFeature
         _problem = problem;
     }
 
-    /// <summary>Runs code of the application outside of the mailbox, because it can block.</summary>
+    /// <summary>Runs application code off the mailbox, because it may block.</summary>
     protected async Task<T> RunApplicationCodeAsync<T>(Func<T> code)
     {
         T? result = default;
@@ -140,7 +144,7 @@ internal abstract class SharedDataFollower : HostFeature
         return result!;
     }
 
-    // Waits at most for Patience, and does not throw.
+    // Returns without throwing on timeout, cancellation or failure.
     private async Task WaitForAsync(Task task, CancellationToken cancellationToken)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -169,7 +173,7 @@ internal abstract class SharedDataFollower : HostFeature
         }
         catch (OperationCanceledException) when (_stop.IsCancellationRequested)
         {
-            // The application keeps its copy until it ends.
+            // The application keeps using its local copy until it exits.
         }
     }
 

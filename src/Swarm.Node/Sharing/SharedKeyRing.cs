@@ -9,33 +9,33 @@ using Swarm.Core;
 
 namespace Swarm.Hosting;
 
-/// <summary>Stores the keys of Data Protection in the cluster, and builds the key ring after each change. Thread-safe.</summary>
+/// <summary>Stores Data Protection keys in the cluster and rebuilds the key ring whenever they change. Thread-safe.</summary>
 /// <remarks>
-/// A repository alone is not enough: Data Protection reads it only once a day, and blocks requests while it does so for the first time.
+/// A repository alone is not enough, because Data Protection reads it only once a day and blocks requests during the first read.
 /// </remarks>
-/// <param name="services">The services of the application.</param>
-/// <param name="build">Lets Data Protection build a key ring from this repository, without its cache.</param>
+/// <param name="services">The application's service provider.</param>
+/// <param name="build">Builds a key ring from this repository, bypassing the Data Protection cache.</param>
 internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> build)
     : SharedDataFollower(services, config: ""),
         IXmlRepository
 {
-    // Each waiter blocks a thread, and the node needs the thread pool to join.
+    // Limited because each waiter blocks a pool thread that the node may need in order to join the cluster.
     private const int MaxWaiters = 8;
 
-    // Keys also become active and expire without a change in the cluster.
+    // Rebuild periodically, because keys activate and expire even when nothing changes in the cluster.
     private static readonly TimeSpan RebuildInterval = TimeSpan.FromMinutes(10);
 
-    // Is set during a build. It receives the key that Data Protection creates by itself.
+    // Set during a rebuild to capture any key that Data Protection generates automatically.
     private readonly AsyncLocal<List<XElement>?> _created = new();
     private volatile IKeyRing? _current;
     private XElement? _proposed;
     private long? _builtAt;
     private int _waiters;
 
-    /// <summary>Gets the key ring. Null until it is loaded.</summary>
+    /// <summary>Gets the key ring, or null until it is loaded.</summary>
     public IKeyRing? Current => _current;
 
-    /// <summary>Gets the state directory, if it is deleted with its container.</summary>
+    /// <summary>Gets the state directory if it will be deleted with its container; otherwise, null.</summary>
     public string? TemporaryDirectory { get; init; }
 
     internal override Task StartAsync(CancellationToken cancellationToken)
@@ -49,7 +49,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     }
 
     /// <summary>Gets the key ring. Blocks only until the keys are loaded for the first time.</summary>
-    /// <exception cref="SwarmException">The keys are still unknown.</exception>
+    /// <exception cref="SwarmException">The keys have not been loaded yet.</exception>
     public IKeyRing GetCurrent()
     {
         if (_current is { } current)
@@ -76,7 +76,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
             return;
         }
 
-        // The application calls IKeyManager, which has no asynchronous methods.
+        // Blocking is unavoidable, because the application calls this through the synchronous IKeyManager.
         Task.Run(() => StoreAsync(Serialize(element))).GetAwaiter().GetResult();
     }
 
@@ -151,7 +151,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
             _created.Value = null;
         }
 
-        // No other host could read data that are protected with a key that is not stored.
+        // Don't use a default key that isn't stored yet, because no other host could decrypt the data it protects.
         XElement? proposed = created.FirstOrDefault();
         if (ring.DefaultKeyId != (Guid?)proposed?.Attribute("id"))
         {
@@ -166,7 +166,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     {
         await AddKeyAsync(element, onlyIfVersion: "");
 
-        // The caller expects the element in its next read. After a timeout, it is still stored.
+        // Wait so that the caller's next read includes the element. It is stored even if this times out.
         await WaitUntilAsync(() => Copy?.Items.Values.Contains(element) == true, CancellationToken.None);
     }
 }

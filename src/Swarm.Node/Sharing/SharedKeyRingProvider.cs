@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Hosting;
 
-/// <summary>Gives the key ring to Data Protection. Thread-safe.</summary>
+/// <summary>Supplies the shared key ring to Data Protection. Thread-safe.</summary>
 internal sealed class SharedKeyRingProvider(SharedKeyRing keys) : IKeyRingProvider, IHostedService
 {
     private volatile bool _isStarted;
@@ -20,7 +20,8 @@ internal sealed class SharedKeyRingProvider(SharedKeyRing keys) : IKeyRingProvid
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    // The hosted service of Data Protection starts first, and reads the id of the default key. A wait would block the start of the node.
+    // A placeholder for Data Protection's hosted service, which reads the default key ID before the node starts. Waiting there would block
+    // node startup.
     private sealed class UnknownKeyRing : IKeyRing
     {
         public Guid DefaultKeyId => Guid.Empty;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Hosting;
 
-/// <summary>Log messages of Data Protection keys and shared configs. Event ids and names are part of the public contract.</summary>
+/// <summary>Log messages for Data Protection keys and shared configs. Event IDs and names are part of the public contract.</summary>
 internal static partial class SharingLog
 {
     [LoggerMessage(EventId = 85, Level = LogLevel.Information, Message = "uses the config {Config}")]

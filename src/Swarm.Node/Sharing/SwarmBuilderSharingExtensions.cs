@@ -12,15 +12,15 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Gives all hosts of an application the same Data Protection keys and the same configuration.</summary>
+/// <summary>Extension methods for sharing Data Protection keys and configuration across an application's hosts.</summary>
 public static class SwarmBuilderSharingExtensions
 {
     /// <summary>
-    /// Stores the keys of ASP.NET Core Data Protection as secrets of the cluster, so that a login works on every host. Each node of the
-    /// cluster can read and add these keys. Without <c>SetApplicationName</c>, the name of the application replaces its content root as
-    /// discriminator.
+    /// Stores ASP.NET Core Data Protection keys as cluster secrets, so that users stay signed in across hosts. Any node in the cluster can
+    /// read and add keys. Unless you call <c>SetApplicationName</c>, the discriminator is the application name rather than the content
+    /// root.
     /// </summary>
-    /// <remarks>The start waits up to 10 seconds for the keys. Until they are loaded, the health check of the node is unhealthy.</remarks>
+    /// <remarks>Startup waits up to 10 seconds for the keys. The node reports unhealthy until they are loaded.</remarks>
     public static ISwarmBuilder AddSharedDataProtection(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -46,15 +46,13 @@ public static class SwarmBuilderSharingExtensions
     }
 
     /// <summary>
-    /// Adds the latest version of a config of the cluster to the configuration, and reloads it after each change. The config contains JSON,
-    /// and needs the label <see cref="SharedConfigs.Label"/>. A missing config has no values. After invalid JSON, the last values stay.
+    /// Adds a cluster config as a configuration source that reloads on change. The config must contain JSON and have the
+    /// <see cref="SharedConfigs.Label"/> label. A missing config is treated as empty, and invalid JSON leaves the previous values in place.
     /// </summary>
     /// <param name="name">The name of the config.</param>
-    /// <param name="configuration">The configuration of the application. The config overrides the sources that it has now.</param>
+    /// <param name="configuration">The application's configuration. The shared config overrides sources added earlier.</param>
     /// <exception cref="ArgumentException">The name is not valid.</exception>
-    /// <remarks>
-    /// The values arrive during the start, which waits up to 10 seconds. Until then, the health check of the node is unhealthy.
-    /// </remarks>
+    /// <remarks>Startup waits up to 10 seconds for the values. The node reports unhealthy until they are loaded.</remarks>
     public static ISwarmBuilder AddSharedConfig(this ISwarmBuilder builder, string name, IConfigurationManager configuration)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -73,7 +71,7 @@ public static class SwarmBuilderSharingExtensions
         return builder.AddFeature(services => new SharedConfigFollower(services, name, source));
     }
 
-    // A new provider has no cache.
+    // Create a new provider each time to bypass its cache.
     private static IKeyRing BuildKeyRing(IServiceProvider services, ServiceDescriptor standard)
     {
         Type type = standard.ImplementationType

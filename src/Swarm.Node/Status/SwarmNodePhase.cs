@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>The phase of a <see cref="SwarmNode"/>.</summary>
+/// <summary>The lifecycle phase of a <see cref="SwarmNode"/>.</summary>
 public enum SwarmNodePhase
 {
-    /// <summary>The node was not started yet.</summary>
+    /// <summary>The node has not been started.</summary>
     New,
 
-    /// <summary>The node is starting: it reads its identity, waits for its cluster and joins it.</summary>
+    /// <summary>The node is loading its identity, waiting for its cluster or joining it.</summary>
     Starting,
 
-    /// <summary>The agent is running, and also the manager part if the node is a manager.</summary>
+    /// <summary>The agent is running, along with the manager on a manager node.</summary>
     Running,
 
-    /// <summary>The node is stopping: it stops its tasks and disconnects.</summary>
+    /// <summary>The node is stopping its tasks and disconnecting.</summary>
     Stopping,
 
     /// <summary>The node has stopped completely.</summary>

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>The relation between a <see cref="SwarmNode"/> and its cluster.</summary>
+/// <summary>The cluster membership state of a <see cref="SwarmNode"/>.</summary>
 public enum SwarmNodeState
 {
-    /// <summary>The node belongs to no cluster.</summary>
+    /// <summary>The node is not in a cluster.</summary>
     NoCluster,
 
     /// <summary>The node is creating a cluster.</summary>
     Creating,
 
-    /// <summary>The node is joining a cluster, or waits for it.</summary>
+    /// <summary>The node is joining a cluster or waiting to join one.</summary>
     Joining,
 
-    /// <summary>The node is a worker of its cluster.</summary>
+    /// <summary>The node is a worker.</summary>
     Worker,
 
     /// <summary>
-    /// The node is a manager of its cluster. <see cref="SwarmNodeStatus.ManagerProblem"/> says if it cannot work as one now.
+    /// The node is a manager. If it cannot currently act as one, <see cref="SwarmNodeStatus.ManagerProblem"/> gives the reason.
     /// </summary>
     Manager,
 
@@ -27,9 +27,9 @@ public enum SwarmNodeState
     /// <summary>The node is leaving its cluster.</summary>
     Leaving,
 
-    /// <summary>The node was removed from its cluster. Its tasks continue until the node leaves or stops.</summary>
+    /// <summary>The node was removed from its cluster. Its tasks keep running until it leaves or stops.</summary>
     Removed,
 
-    /// <summary>The node belongs to a cluster, but it cannot start. <see cref="SwarmNodeStatus.StateReason"/> says why.</summary>
+    /// <summary>The node belongs to a cluster but cannot start. See <see cref="SwarmNodeStatus.StateReason"/> for details.</summary>
     Failed,
 }

@@ -6,77 +6,81 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>The status of a <see cref="SwarmNode"/> at one moment. Its texts are for people, and can change in any version. Immutable.</summary>
+/// <summary>
+/// An immutable status snapshot of a <see cref="SwarmNode"/>. Its messages are for display and may change in any release.
+/// </summary>
 public sealed record SwarmNodeStatus
 {
-    /// <summary>Gets the phase of the node.</summary>
+    /// <summary>Gets the node's lifecycle phase.</summary>
     public SwarmNodePhase Phase { get; init; }
 
-    /// <summary>Gets the id of the node. Empty until it is known.</summary>
+    /// <summary>Gets the node ID, or an empty string if it is not known yet.</summary>
     public string NodeId { get; init; } = "";
 
-    /// <summary>Gets the id of the cluster. Empty until it is known.</summary>
+    /// <summary>Gets the cluster ID, or an empty string if it is not known yet.</summary>
     public string ClusterId { get; init; } = "";
 
-    /// <summary>Gets the role in the certificate of the node.</summary>
+    /// <summary>Gets the role in the node's certificate.</summary>
     public NodeRole Role { get; init; }
 
-    /// <summary>Gets the address of the manager with which the agent has a session. Empty if there is no session.</summary>
+    /// <summary>Gets the address of the agent's current manager, or an empty string if there is no session.</summary>
     public string SessionManager { get; init; } = "";
 
-    /// <summary>Gets why there is no session, in one line. Empty if there is a session or the node has not tried yet.</summary>
+    /// <summary>Gets a one-line reason why there is no session, or an empty string if the node is connected or has not tried yet.</summary>
     public string SessionProblem { get; init; } = "";
 
-    /// <summary>Gets whether the manager part is running.</summary>
+    /// <summary>Gets whether a manager is running on this node.</summary>
     public bool HasManager { get; init; }
 
-    /// <summary>Gets whether the manager part is the leader or reaches it, possibly through another manager. False on a worker.</summary>
+    /// <summary>
+    /// Gets whether this manager is the leader or can reach it, possibly through another manager. Always false on a worker.
+    /// </summary>
     public bool HasLeader { get; init; }
 
-    /// <summary>Gets the relation between the node and its cluster.</summary>
+    /// <summary>Gets the node's cluster membership state.</summary>
     public SwarmNodeState State { get; init; }
 
-    /// <summary>Gets the reason why the node is <see cref="SwarmNodeState.Locked"/> or <see cref="SwarmNodeState.Failed"/>, in one line.
-    /// While a starting node waits for other machines, it says why, for example which peers are missing. Otherwise empty.</summary>
+    /// <summary>
+    /// Gets a one-line reason why the node is <see cref="SwarmNodeState.Locked"/>, <see cref="SwarmNodeState.Failed"/> or still waiting to
+    /// start (for example, which peers are missing); otherwise, an empty string.
+    /// </summary>
     public string StateReason { get; init; } = "";
 
     /// <summary>
-    /// Gets the time until the certificate of the node expires. Negative after it expired. Null if there is no certificate yet.
+    /// Gets the time until the node's certificate expires (negative once it has), or null if there is no certificate yet.
     /// </summary>
     public TimeSpan? CertificateRemaining { get; init; }
 
-    /// <summary>Gets the complete validity period of the certificate. Zero if there is no certificate yet.</summary>
+    /// <summary>Gets the certificate's total validity period, or zero if there is no certificate yet.</summary>
     public TimeSpan CertificateLifetime { get; init; }
 
-    /// <summary>Gets the reason why the last renewal of the certificate failed, in one line. Empty if it succeeded.</summary>
+    /// <summary>Gets a one-line reason why the last certificate renewal failed, or an empty string if it succeeded.</summary>
     public string CertificateProblem { get; init; } = "";
 
     /// <summary>
-    /// Gets why the manager part is not running or accepts no requests, although the node must be a manager, in one line. Empty if it works or not
-    /// needed.
+    /// Gets a one-line reason why this node's manager is not running or not accepting requests, or an empty string if it is healthy or the
+    /// node is a worker.
     /// </summary>
     public string ManagerProblem { get; init; } = "";
 
     /// <summary>
-    /// Gets the reason why the node cannot run new tasks, in one line, for example because its disk is full. Empty if there is no problem.
-    /// <see cref="Executors"/> has the problems of executors.
+    /// Gets a one-line reason why the node cannot run new tasks, such as a full disk, or an empty string if it can. For executor problems,
+    /// see <see cref="Executors"/>.
     /// </summary>
     public string AgentProblem { get; init; } = "";
 
-    /// <summary>
-    /// Gets the addresses of all managers as HOST:PORT, by the ids of their nodes. Empty until a manager has reported them.
-    /// </summary>
+    /// <summary>Gets each manager's HOST:PORT address, keyed by node ID. The dictionary is empty until a manager reports them.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyDictionary<string, string> Managers { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>
-    /// Gets the executors by name, each with a problem. An executor has a problem if it could not describe what it can run, for example
-    /// because its engine does not respond. The problem is empty if the executor works.
+    /// Gets each executor's problem, keyed by name. The value is empty unless the executor failed to report its capabilities, for example
+    /// because its engine is not responding.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyDictionary<string, string> Executors { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>Gets the number of managers that the peers of the node can provide. 0 without peers.</summary>
+    /// <summary>Gets the number of managers that the node's peers can provide, or 0 if it has no peers.</summary>
     internal int ExpectedManagers { get; init; }
 
     internal bool VotesAgainstItsOptions { get; init; }
@@ -84,36 +88,38 @@ public sealed record SwarmNodeStatus
     /// <summary>Gets the addresses of the <see cref="Managers"/> that are not reachable, or cannot vote yet.</summary>
     internal IReadOnlyList<string> MissingManagers { get; init; } = [];
 
-    /// <summary>Gets what an operator can do if the node has no leader or no session. Empty if there is no advice.</summary>
+    /// <summary>Gets recovery advice for a node with no leader or session, or an empty string if there is none.</summary>
     internal string RecoveryAdvice { get; init; } = "";
 
-    /// <summary>Gets the broken path between this manager and the leader, while calls take a detour. Empty otherwise.</summary>
+    /// <summary>Gets a description of the broken route to the leader while calls are being relayed around it, or an empty string.</summary>
     internal string DetourProblem { get; init; } = "";
 
     /// <summary>Gets whether this manager is catching up from the leader's snapshot.</summary>
     internal bool IsInstallingSnapshot { get; init; }
 
-    /// <summary>Gets what is wrong with the features of the host.</summary>
+    /// <summary>Gets the problems reported by host features.</summary>
     internal IReadOnlyList<FeatureProblem> FeatureProblems { get; init; } = [];
 
-    /// <summary>Gets a second cluster among the peers. Null if there is none.</summary>
+    /// <summary>Gets the second cluster detected among the peers, or null if there is none.</summary>
     internal OtherCluster? OtherCluster { get; init; }
 
-    /// <summary>Gets how the clock of this manager differs from those of the others. Empty if it agrees.</summary>
+    /// <summary>Gets a description of this manager's clock skew, or an empty string if there is none.</summary>
     internal string ClockProblem { get; init; } = "";
 
-    /// <summary>Gets what overloads this host, and what to do. Empty if it is well.</summary>
+    /// <summary>Gets a description of the host's overload and how to fix it, or an empty string if there is none.</summary>
     internal string LoadProblem { get; init; } = "";
 
-    /// <summary>Gets the first exception that a background part has not handled. Empty if there was none. It stays until the application ends.</summary>
+    /// <summary>
+    /// Gets a description of the first unhandled background exception, or an empty string if there was none. It is never cleared.
+    /// </summary>
     internal string UnhandledError { get; init; } = "";
 
     /// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
     internal string OwnAddress { get; init; } = "";
 
     /// <summary>
-    /// Gets whether the node is ready to run tasks and to accept requests. A ready node is running and has a session. On a manager, the
-    /// cluster must also have a leader. No node is ready while its cluster has stopped for another one.
+    /// Gets whether the node is ready to run tasks and accept requests: it is running, has a session and, if it is a manager, has a leader.
+    /// Always false while its cluster is stopped in favor of a competing one.
     /// </summary>
     public bool IsReady =>
         UnhandledError.Length == 0

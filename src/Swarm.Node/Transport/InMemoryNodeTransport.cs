@@ -6,13 +6,16 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Connects nodes in the same process, for tests, simulations and programs with several nodes. Thread-safe.</summary>
-/// <param name="host">The host of the node on the in-memory network.</param>
-/// <param name="services">The mailbox in which the services of this node run.</param>
+/// <summary>Connects nodes in the same process, for tests, simulations and multi-node applications. Thread-safe.</summary>
+/// <param name="host">The node's host on the in-memory network.</param>
+/// <param name="services">The mailbox that runs this node's services.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
 {
-    /// <summary>Gets the mailbox for the methods that a real server runs on links. Only a simulation can set it. Default: that of the services.</summary>
+    /// <summary>
+    /// Gets the mailbox for the time-critical methods that a real server runs on dedicated threads. For simulations only. Defaults to the
+    /// services' mailbox.
+    /// </summary>
     public Mailbox? VitalServices { get; init; }
 
     /// <inheritdoc/>

@@ -8,9 +8,9 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Connects real nodes over mutual TLS: with gRPC, and with links that need no thread pool. Thread-safe.</summary>
-/// <param name="client">The options for outgoing connections. Default: all default values.</param>
-/// <param name="loggers">Creates the loggers. Default: no logging.</param>
+/// <summary>Connects nodes over mutual TLS, using gRPC and links (connections that bypass the thread pool). Thread-safe.</summary>
+/// <param name="client">The options for outgoing connections, or null to use the defaults.</param>
+/// <param name="loggers">The logger factory, or null to disable logging.</param>
 internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILoggerFactory? loggers = null) : INodeTransport
 {
     private readonly GrpcTransport _grpc = new(client);
@@ -45,10 +45,10 @@ internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILog
     /// <inheritdoc/>
     public int SelectPort(IPAddress address, int preferred) => NodeAddresses.SelectPort(address, preferred);
 
-    // On Linux, .NET reads the certificate stores of the user for each TLS connection. Without a home directory, all connections would fail.
+    // On Linux, .NET reads the user's certificate stores for every TLS connection, which fails without a home directory.
     internal static void RequireHome()
     {
-        // Without HOME, .NET takes the home directory from the account of the user. An empty user name means that there is no account.
+        // If HOME is unset, .NET falls back to the user account's home directory. An empty user name means there is no account.
         if (
             OperatingSystem.IsLinux()
             && string.IsNullOrEmpty(Environment.GetEnvironmentVariable("HOME"))

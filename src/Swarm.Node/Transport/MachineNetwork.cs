@@ -7,12 +7,12 @@ using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>What the operating system knows about names and addresses. A simulation replaces it.</summary>
+/// <summary>Abstracts the operating system's DNS and address lookups so that simulations can replace them.</summary>
 internal sealed class MachineNetwork
 {
     public Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
 
-    /// <summary>Gets the function that lists the addresses of this machine. It is slow on a machine with many containers.</summary>
+    /// <summary>Gets a delegate that lists this machine's addresses. It is slow on machines with many containers.</summary>
     public Func<IPAddress[]> GetAddresses { get; init; } =
         static () =>
             [
@@ -22,21 +22,21 @@ internal sealed class MachineNetwork
                     .Select(static a => a.Address),
             ];
 
-    /// <summary>Gets the function that checks quickly whether this machine has an address.</summary>
+    /// <summary>Gets a delegate that quickly checks whether an address is local to this machine.</summary>
     public Func<IPAddress, bool> HasAddress { get; init; } = CanBind;
 
-    /// <summary>Gets the function that finds the address with which this machine reaches another machine. Null if there is no route.</summary>
+    /// <summary>Gets a delegate that returns the local address used to reach a remote address, or null if there is no route.</summary>
     public Func<IPAddress, IPAddress?> FindSource { get; init; } = FindSourceByRoute;
 
     /// <summary>
-    /// Gets the function that calls an action, on any thread, after the addresses of this machine have changed. It returns the action that ends
-    /// this, or null if the operating system does not report changes.
+    /// Gets a delegate that subscribes to local address changes, which are reported on any thread. It returns an unsubscribe action, or
+    /// null if the operating system does not report changes.
     /// </summary>
     public Func<Action, Action?> WatchAddresses { get; init; } = WatchNetworkChanges;
 
     /// <summary>
-    /// Gets the network of a node with this transport. A node in memory keeps its address. It must not ask this machine, because a seed would
-    /// give other events on another machine. It must not get its events either, because a call from another thread ends a simulation.
+    /// Gets the network for a transport. In-memory nodes have fixed addresses and are isolated from the real network: querying it would
+    /// make seeded runs machine-dependent, and a change notification from another thread would abort the simulation.
     /// </summary>
     public static MachineNetwork For(INodeTransport transport) =>
         transport is InMemoryNodeTransport ? new() { HasAddress = static _ => true, WatchAddresses = static _ => static () => { } } : new();
@@ -69,7 +69,7 @@ internal sealed class MachineNetwork
         }
     }
 
-    // This sends no packet, so the port has no meaning.
+    // Connecting a UDP socket sends nothing, so any port will do.
     private static IPAddress? FindSourceByRoute(IPAddress peer)
     {
         try

@@ -6,7 +6,7 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The addresses of this node's own manager part. Used only in the node's mailbox, except <see cref="IsOwn"/> and <see cref="Local"/>.
+/// The local manager's addresses. Except for <see cref="IsOwn"/> and <see cref="Local"/>, use only from the node's mailbox.
 /// </summary>
 /// <param name="getAddresses">Returns the addresses that the node uses.</param>
 /// <param name="transport">Selects a free port.</param>
@@ -19,22 +19,22 @@ internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTran
     /// <summary>Gets the address that other nodes use.</summary>
     public string Advertised => _advertised ??= NodeAddresses.GetAdvertisedAddress(getAddresses().Advertise, Listen);
 
-    /// <summary>Gets the address that other nodes use. Empty if the manager part does not run.</summary>
+    /// <summary>Gets the advertised address, or an empty string if the manager is not running.</summary>
     public string Selected => _advertised ?? "";
 
-    /// <summary>Gets the address on which the manager part listens.</summary>
+    /// <summary>Gets the manager's listen address.</summary>
     public string Listen => _selected ?? getAddresses().Listen;
 
     /// <summary>
-    /// Gets the address that this node itself uses. This machine may not be able to reach its own advertised address. Thread-safe.
+    /// Gets the address this node uses to connect to itself, since the advertised address may be unreachable locally. Thread-safe.
     /// </summary>
     public string Local => NodeAddresses.GetLocalAddress(Listen);
 
     /// <summary>
-    /// Selects the addresses before the manager part starts. They stay the same while it is running: the first address of the machine can
-    /// change, and then the manager would seem to have moved.
+    /// Selects the addresses before the manager starts. They stay fixed while it runs, so that it does not appear to move if the machine's
+    /// primary address changes.
     /// </summary>
-    /// <exception cref="Swarm.Core.SwarmException">There is no free port, or this machine does not have the address.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">No port is available, or the address is not local to this machine.</exception>
     public void Select()
     {
         IPEndPoint listen = RpcAddress.ParseListen(getAddresses().Listen);
@@ -43,7 +43,7 @@ internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTran
         _advertised = null;
     }
 
-    /// <summary>Saves the selected port, so that other nodes find this manager after a restart.</summary>
+    /// <summary>Saves the selected port so that other nodes can find this manager after a restart.</summary>
     public void SavePort()
     {
         if (_selected is { } selected)
@@ -52,19 +52,19 @@ internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTran
         }
     }
 
-    /// <summary>Forgets the advertised address when the manager part stops.</summary>
+    /// <summary>Clears the advertised address when the manager stops.</summary>
     public void Forget() => _advertised = null;
 
-    /// <summary>Checks whether an address belongs to the manager part of this node. False if there is none. Thread-safe.</summary>
+    /// <summary>Checks whether an address belongs to the local manager, if there is one. Thread-safe.</summary>
     public bool IsOwn(string address) => _advertised is { } advertised && (address == advertised || address == Local);
 }
 
 /// <summary>
-/// Replaces the advertised address of this manager with its listen address. This machine may not be able to reach its own advertised
-/// address, for example behind NAT.
+/// Redirects connections from this manager's advertised address to its listen address, since the former may be unreachable locally, for
+/// example behind NAT.
 /// </summary>
-/// <param name="inner">Opens the connections.</param>
-/// <param name="own">The addresses of this manager.</param>
+/// <param name="inner">The underlying connector.</param>
+/// <param name="own">The local manager's addresses.</param>
 internal sealed class OwnAddressConnector(IRpcConnector inner, ManagerAddress own) : IRpcConnector
 {
     public IRpcConnection Connect(string address, string serverName) => inner.Connect(own.IsOwn(address) ? own.Local : address, serverName);

@@ -8,12 +8,11 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>Selects the address that other nodes use for this manager, and the address that this node itself uses.</summary>
+/// <summary>Helpers for choosing a manager's advertised and local addresses.</summary>
 internal static class NodeAddresses
 {
     /// <summary>
-    /// Gets the address to advertise: the configured address, or the listen address. A wildcard is replaced by the first address of this
-    /// machine.
+    /// Gets the configured advertise address, falling back to the listen address. A wildcard is replaced with this machine's first address.
     /// </summary>
     public static string GetAdvertisedAddress(string advertise, string listen)
     {
@@ -29,7 +28,7 @@ internal static class NodeAddresses
         return GetOfferedAddress(advertise, listen);
     }
 
-    /// <summary>Gets the address that a node would advertise as a manager. The port is 0 if the node selects it later.</summary>
+    /// <summary>Gets the address that a node would advertise as a manager. The port is 0 if it has yet to be selected.</summary>
     public static string GetOfferedAddress(string advertise, string listen)
     {
         if (advertise.Length > 0)
@@ -43,11 +42,11 @@ internal static class NodeAddresses
             : endpoint.ToString();
     }
 
-    /// <summary>Checks whether a node with these options advertises an address.</summary>
+    /// <summary>Checks whether these settings advertise the given address.</summary>
     public static bool IsAdvertised(string address, string advertise, string listen) =>
         (advertise.Length > 0 || RpcAddress.ParseListen(listen).Port != 0) && address == GetAdvertisedAddress(advertise, listen);
 
-    /// <summary>Gets the address with which a manager connects to itself.</summary>
+    /// <summary>Gets the address a manager uses to connect to itself.</summary>
     public static string GetLocalAddress(string listen)
     {
         IPEndPoint endpoint = RpcAddress.ParseListen(listen);
@@ -59,8 +58,8 @@ internal static class NodeAddresses
             : endpoint.ToString();
     }
 
-    /// <summary>Gets the IP address with which other nodes reach this manager, without the port.</summary>
-    /// <returns>The address. Null if other nodes use a host name, or if only this machine can reach the manager.</returns>
+    /// <summary>Gets the IP address, without a port, that other nodes use to reach this manager.</summary>
+    /// <returns>The address, or null if the manager advertises a host name or is reachable only locally.</returns>
     public static string? FindManagerAddress(string advertise, string listen)
     {
         if (!IPEndPoint.TryParse(advertise.Length > 0 ? advertise : listen, out IPEndPoint? endpoint))
@@ -73,7 +72,7 @@ internal static class NodeAddresses
     }
 
     /// <summary>
-    /// Gets whether the search for an address to advertise finds only a loopback address. False if the options select such an address.
+    /// Checks whether automatic address detection finds only loopback. Returns false if loopback was configured explicitly.
     /// </summary>
     public static bool LacksAddress(string advertise, string listen) =>
         advertise.Length == 0
@@ -81,8 +80,8 @@ internal static class NodeAddresses
         && IsWildcard(endpoint.Address)
         && IPAddress.IsLoopback(FirstAddress(endpoint.AddressFamily));
 
-    /// <summary>Gets the host that other nodes use for this node. Does not search for addresses of this machine, so it is fast.</summary>
-    /// <returns>An IP address or a host name. Empty if the configured addresses are no addresses for other machines.</returns>
+    /// <summary>Gets the host that other nodes use to reach this node, without the cost of enumerating network interfaces.</summary>
+    /// <returns>An IP address or host name, or an empty string if the configured address is a wildcard or loopback.</returns>
     public static string FindHost(string advertise, string listen)
     {
         string configured = advertise.Length > 0 ? advertise : listen;
@@ -99,7 +98,7 @@ internal static class NodeAddresses
         return endpoint.Address.ToString();
     }
 
-    /// <summary>Selects a free port of this machine, if possible the preferred port.</summary>
+    /// <summary>Selects the preferred port if it is available, or any free port otherwise.</summary>
     public static int SelectPort(IPAddress address, int preferred)
     {
         try
@@ -123,10 +122,10 @@ internal static class NodeAddresses
         }
     }
 
-    /// <summary>Finds the address of this node for traffic between tasks.</summary>
+    /// <summary>Resolves this node's address for task-to-task traffic.</summary>
     /// <param name="text">An IP address, or the name of a network interface.</param>
-    /// <returns>The IP address. If the interface has IPv4 and IPv6 addresses, its IPv4 address.</returns>
-    /// <exception cref="SwarmException">The text is neither of them, or the interface does not have exactly one address.</exception>
+    /// <returns>The IP address. IPv4 is preferred on a dual-stack interface.</returns>
+    /// <exception cref="SwarmException">The value is neither a specific IP address nor an interface with exactly one address.</exception>
     public static string FindDataPathAddress(string text)
     {
         const string Option = "--data-path-addr, in C#: SwarmNodeOptions.Addresses.DataPath";
@@ -167,14 +166,14 @@ internal static class NodeAddresses
         }
     }
 
-    /// <summary>Checks whether an address means all addresses of this machine.</summary>
+    /// <summary>Checks whether an address is the IPv4 or IPv6 wildcard.</summary>
     public static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
-    // Other machines cannot use such an address. The links between this machine and the networks of its tasks also have them.
+    // Link-local addresses are unusable from other machines, and also appear on the interfaces to local task networks.
     private static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
 
-    // Most bridges of Linux connect only the containers of this machine, such as docker0. On other systems, the adapters of WSL, Hyper-V and
-    // virtual machines have no gateway.
+    // On Linux, most bridges (such as docker0) connect only local containers. Elsewhere, WSL, Hyper-V and VM adapters can be recognized by
+    // their lack of a gateway.
     private static bool IsInternal(NetworkInterface adapter) =>
         OperatingSystem.IsLinux()
             ? Directory.Exists($"/sys/class/net/{adapter.Name}/bridge")

@@ -16,7 +16,7 @@ internal static class MessageCheck
             throw new ArgumentException($"the message from {m.From} to {m.To} is not for member {self}.", nameof(m));
         }
 
-        // A forwarded MsgTransferLeader contains the term of the follower. The same request from the program may have no term.
+        // A forwarded MsgTransferLeader carries the follower's term, but one from the application may have none.
         bool ofNoTerm = m.Type is MessageType.MsgProp or MessageType.MsgReadIndex;
         if (m.Term == 0 != ofNoTerm && m.Type != MessageType.MsgTransferLeader)
         {
@@ -59,8 +59,6 @@ internal static class MessageCheck
         }
     }
 
-    /// <summary>
-    /// Rejects invalid membership changes. An invalid change in the log would stop every member permanently, when it is applied.
-    /// </summary>
+    /// <summary>Rejects invalid membership changes, which would permanently stop every member that applied them.</summary>
     private static void CheckChange(in LogEntry entry) => _ = entry.Type == EntryType.Normal ? null : MembershipChange.Of(entry);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Messages to send. It reuses its arrays, so that normal operation allocates no memory.</summary>
+/// <summary>Buffers outgoing messages. Arrays are reused to avoid steady-state allocations.</summary>
 internal sealed class Outbox
 {
     private const int MaxSpares = 4;

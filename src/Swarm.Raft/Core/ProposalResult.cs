@@ -4,18 +4,20 @@ namespace Swarm.Raft;
 /// <summary>The immediate result of a proposal.</summary>
 public enum ProposalResult : byte
 {
-    /// <summary>The entry is in the log of this leader, or was forwarded to the leader. It can still be lost.</summary>
+    /// <summary>The entry was appended to this leader's log or forwarded to the leader. It may still be lost.</summary>
     Accepted,
 
     /// <summary>No leader is known, or this member does not forward proposals. Nothing was proposed.</summary>
     NoLeader,
 
-    /// <summary>A leadership transfer is in progress. Nothing was proposed. Propose again when the new leader is known.</summary>
+    /// <summary>A leadership transfer is in progress. Nothing was proposed. Retry once the new leader is known.</summary>
     LeaderTransferring,
 
-    /// <summary>The limit <see cref="RaftOptions.MaxUncommittedBytes"/> is reached. Nothing was proposed.</summary>
+    /// <summary>The <see cref="RaftOptions.MaxUncommittedBytes"/> limit has been reached. Nothing was proposed.</summary>
     TooMuchUncommitted,
 
-    /// <summary>An earlier membership change is not applied yet, or this change is not possible now. Nothing was proposed.</summary>
+    /// <summary>
+    /// An earlier membership change is still pending, or this one is invalid for the current configuration. Nothing was proposed.
+    /// </summary>
     ChangeNotAllowed,
 }

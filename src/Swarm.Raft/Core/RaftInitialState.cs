@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>The state with which a member starts: from its disk, or empty.</summary>
+/// <summary>A member's initial state, either empty or recovered from disk.</summary>
 public sealed class RaftInitialState
 {
-    /// <summary>Gets the last written hard state: term, vote and commit index.</summary>
+    /// <summary>Gets the last persisted term, vote and commit index.</summary>
     public HardState HardState { get; init; }
 
     /// <summary>
-    /// Gets the snapshot from which the program loaded its state. By default there is none. A snapshot with index 0 can still contain the
-    /// members, if all first members of a new group start with the same list.
+    /// Gets the snapshot that the application restored its state from. By default, there is none. A snapshot at index 0 can supply a new
+    /// group's membership, provided that all initial members use the same list.
     /// </summary>
     public SnapshotMetadata Snapshot { get; init; } = SnapshotMetadata.None;
 
     /// <summary>
-    /// Gets the written log, without gaps. Its first entry follows the snapshot directly, or is part of the snapshot. Such earlier entries
-    /// are for members that are slightly behind. If the entry at the end of the snapshot has another term, a crash happened while the
-    /// snapshot replaced the log. Then all entries are ignored.
+    /// Gets the persisted log entries. They must be contiguous, and either directly follow the snapshot or overlap it to serve lagging
+    /// members. If the log and snapshot disagree on the term at the snapshot index, a crash interrupted the snapshot's installation and all
+    /// entries are ignored.
     /// </summary>
     public ReadOnlyMemory<LogEntry> Entries { get; init; }
 
     /// <summary>
-    /// Creates the state for the first members of a new group: a log with one committed change for each member. etcd and SwarmKit start
-    /// their groups in the same way. Write the hard state and the entries before you start the member.
+    /// Creates the initial state for a new group: a log with one committed change per member, as in etcd and SwarmKit. Persist the hard
+    /// state and entries before starting the member.
     /// </summary>
-    /// <param name="members">One AddNode change for each member. All first members need the same list in the same order.</param>
-    /// <returns>The state to write, and then to start with.</returns>
+    /// <param name="members">One AddNode change per member. All initial members must use the same list, in the same order.</param>
+    /// <returns>The state to persist and start from.</returns>
     public static RaftInitialState Bootstrap(params IReadOnlyList<ConfChange> members)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -39,21 +39,24 @@ public sealed class RaftInitialState
     }
 
     /// <summary>
-    /// Creates the state for a new group that contains only this member, after a majority was lost. All entries of this member count as
-    /// committed, because nobody can know which of them were lost. Entries of a new term then remove the other members. Never start the
-    /// other members again with the old content of their disks.
+    /// Creates the state for a new single-member group, to recover from quorum loss. All local entries are treated as committed, because
+    /// there is no way to tell which were, and entries in a new term remove the other members. Never restart those members with their old
+    /// data.
     /// </summary>
     /// <param name="member">The id of this member.</param>
-    /// <param name="context">Data of the program about this member, for example its address. An additional entry stores it. Empty: no such
-    /// entry.</param>
+    /// <param name="context">
+    /// Application data for this member, such as its address. If not empty, it is stored in an additional entry.
+    /// </param>
     /// <returns>
-    /// The state to start with. First write its new entries and its hard state in one step
-    /// (<see cref="Storage.RaftDisk.Write(ReadOnlySpan{LogEntry}, HardState?)"/>). After a crash, the disk then contains either the old
-    /// group or the new group.
+    /// The state to start from. First persist its new entries and hard state atomically
+    /// (<see cref="Storage.RaftDisk.Write(ReadOnlySpan{LogEntry}, HardState?)"/>), so that a crash leaves either the old group or the new
+    /// one on disk.
     /// </returns>
-    /// <exception cref="InvalidOperationException">The member cannot vote after its last entry: it was removed, it never received the
-    /// log, or it is repairing it.</exception>
-    /// <exception cref="ArgumentException">The state contradicts itself.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// As of its last entry, the member is not a voter (it was removed or never received the log) or the configuration is joint; or its log
+    /// is being repaired.
+    /// </exception>
+    /// <exception cref="ArgumentException">The state is inconsistent.</exception>
     public RaftInitialState ForceNewGroup(ulong member, ReadOnlyMemory<byte> context = default)
     {
         if (HardState.IsRepairing)
@@ -81,7 +84,7 @@ public sealed class RaftInitialState
             );
         }
 
-        // Remove the members one at a time, as a leader does. Members with SwarmKit that read this log later support no other changes.
+        // Remove members one at a time, because SwarmKit nodes that later read this log support only single-member changes.
         List<ConfChange> changes = context.IsEmpty ? [] : [new ConfChange(ConfChangeType.UpdateNode, member, context)];
         changes.AddRange(members.AllIds().Where(id => id != member).Select(static id => new ConfChange(ConfChangeType.RemoveNode, id)));
         ulong term = HardState.Term + 1;
@@ -127,13 +130,13 @@ public sealed class RaftInitialState
             && entries[(int)(Snapshot.Index - entries[0].Index)].Term != Snapshot.Term
         )
         {
-            // A crash happened while this snapshot from the leader replaced the log.
+            // The process crashed while replacing the log with this snapshot from the leader.
             entries = [];
         }
 
         if (entries.Length > 0 && entries[0].Index <= Snapshot.Index)
         {
-            // The term of the entry before the first one is unknown. So the first entry serves as the base of the log.
+            // The preceding entry's term is unknown, so use the first entry as the log's base.
             baseIndex = entries[0].Index;
             baseTerm = entries[0].Term;
             entries = entries[1..];

@@ -4,14 +4,14 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Finds a successor for a leader with a slow disk. A probe is a heartbeat with a number in <see cref="RaftMessage.RejectHint"/>. A follower
-/// flushes its log, and then returns this number. Members with etcd's library ignore it, so they never become the successor.
+/// Finds a successor for a leader with a slow disk. A probe is a heartbeat with a sequence number in <see cref="RaftMessage.RejectHint"/>,
+/// which followers echo after flushing their logs. Peers running etcd's Raft library ignore it and are never chosen.
 /// </summary>
 internal sealed partial class RaftMachine
 {
     private ulong _diskProbe;
 
-    /// <summary>True if the next write must flush the disk, also if nothing has changed.</summary>
+    /// <summary>Whether the next write must flush to disk, even if nothing has changed.</summary>
     internal bool FlushRequested { get; set; }
 
     internal void ProbeDisks()
@@ -35,8 +35,8 @@ internal sealed partial class RaftMachine
     }
 
     /// <summary>
-    /// Finds a member with all entries that has responded to the last probe. The members that have responded must be a quorum, because the
-    /// election needs their disks. Returns 0 if there is none.
+    /// Returns an up-to-date member that answered the last probe, or 0 if there is none. A quorum must have answered, because voting
+    /// requires a disk write.
     /// </summary>
     internal ulong FindSuccessorWithFastDisk()
     {

@@ -9,17 +9,17 @@ internal sealed partial class RaftMachine
     private const int PreVoteResendTicks = 2;
     private const int SplitVoteRetryTicks = 3;
 
-    // Members with etcd's library also write this text into vote requests that follow a leadership transfer.
+    // Marks vote requests that follow a leadership transfer. The value must match etcd's.
     private static readonly byte[] CampaignTransfer = "CampaignTransfer"u8.ToArray();
 
     private readonly SortedSet<ulong> _healthy = [];
     private int _unansweredRounds;
     private bool _leaseExpired;
 
-    /// <summary>With lease reads: until this tick, the member must not vote for another leader, whatever the term is.</summary>
+    /// <summary>With lease reads, the tick until which this member must not vote for another leader, in any term.</summary>
     private long _promisedUntil;
 
-    /// <summary>The term in which this member votes for itself, as soon as this vote is durable.</summary>
+    /// <summary>The term in which this member's vote for itself is waiting to be persisted.</summary>
     internal ulong VoteForSelf { get; private set; }
 
     internal void ClearVoteForSelf() => VoteForSelf = 0;
@@ -40,8 +40,7 @@ internal sealed partial class RaftMachine
         {
             BecomeCandidate();
 
-            // The member must not lose its own vote in a crash, so this vote counts only when it is durable (paper §5.2: one vote per
-            // term).
+            // Count our own vote only once it is durable, or a crash could let us vote twice in a term (paper §5.2).
             VoteForSelf = Term;
         }
 
@@ -52,7 +51,7 @@ internal sealed partial class RaftMachine
         }
     }
 
-    /// <summary>Counts the member's vote for itself, which is durable now.</summary>
+    /// <summary>Counts the member's vote for itself, now that it is durable.</summary>
     internal void OnVotedForSelf(ulong term)
     {
         if (Role == RaftRole.Candidate && Term == term)
@@ -83,8 +82,8 @@ internal sealed partial class RaftMachine
     }
 
     /// <summary>
-    /// Reports that the process of the leader seems to have ended. With lease reads, this report has no effect: a wrong report could lead
-    /// to two leaders that respond to reads.
+    /// Reports that the leader's process appears to have exited. Ignored with lease reads, where a false report could leave two leaders
+    /// serving reads.
     /// </summary>
     internal void OnLeaderLost(ulong leader)
     {
@@ -95,7 +94,7 @@ internal sealed partial class RaftMachine
 
         _leaseExpired = true;
 
-        // A random delay, because simultaneous elections would split the votes.
+        // Add jitter, because simultaneous elections would split the vote.
         _electionTimeout = Math.Min(_electionTimeout, _electionElapsed + 1 + _random.Next(3));
     }
 
@@ -124,8 +123,7 @@ internal sealed partial class RaftMachine
             }
             else
             {
-                // The request contains a term and a log position that must survive a crash. Otherwise a member that lost entries could win
-                // the election.
+                // The advertised term and log position must be durable, or a member that lost entries in a crash could win the election.
                 SendAfterPersist(request);
             }
         }
@@ -154,16 +152,17 @@ internal sealed partial class RaftMachine
         }
     }
 
-    /// <summary>Compares this member with the sender of a vote request. The newer log wins, and then the lower id.</summary>
+    /// <summary>
+    /// Returns whether this member outranks the sender of a vote request. The newer log wins, and ties go to the lower id.
+    /// </summary>
     private bool Outranks(in RaftMessage request) =>
         request.LogTerm == Log.LastTerm && request.Index == Log.LastIndex
             ? Id < request.From
             : !Log.IsUpToDate(request.LogTerm, request.Index);
 
     /// <summary>
-    /// Creates a response that contains the last committed entry of this member. The candidate may need this information: if it learns that
-    /// a membership change is committed, it may no longer need the votes of removed members. TiKV's library does the same in rejections.
-    /// Members with etcd's library neither write nor read these fields.
+    /// Creates a vote response that includes this member's commit position. A candidate that learns of a committed membership change may no
+    /// longer need votes from removed members. TiKV does the same in rejections; etcd does not use these fields.
     /// </summary>
     private RaftMessage VoteResponse(bool pre, ulong to, ulong term, bool granted)
     {
@@ -180,8 +179,8 @@ internal sealed partial class RaftMachine
     }
 
     /// <summary>
-    /// Uses the commit index in a response to a vote request. A committed entry is committed in every term, and two entries with the same
-    /// index and term are the same (paper §5.3).
+    /// Advances the commit index from a vote response. This is safe because entries stay committed across terms, and an index and term
+    /// uniquely identify an entry (paper §5.3).
     /// </summary>
     private void CommitFromVote(in RaftMessage m)
     {
@@ -208,29 +207,29 @@ internal sealed partial class RaftMachine
                 BecomeLeader();
                 break;
             case VoteResult.Lost:
-                // The term stays the same: responses of this term may still arrive, and a higher term was already adopted.
+                // Keep the term: responses for it may still arrive, and any higher term has already been adopted.
                 BecomeFollower(Term, 0);
                 break;
         }
     }
 
     /// <summary>
-    /// True if this voter received a message from its leader within the minimum election timeout. Then it does not vote for others (thesis
+    /// Returns whether this voter has heard from its leader within the minimum election timeout, and so must not vote for others (thesis
     /// §4.2.3).
     /// </summary>
     private bool IsInLease() =>
         HasPromised || (_options.CheckQuorum && !_leaseExpired && _electionElapsed < _options.ElectionTicks && Leader != 0);
 
     /// <summary>
-    /// True while this member must not vote for another leader. With lease reads, a leader responds to reads as long as its voters keep
-    /// this promise (thesis §6.4.1). The leader does not notice if a voter sees a higher term, so a higher term does not end the promise. A
-    /// restart does not end it either, because the member does not know whether it gave a promise.
+    /// Whether this member has promised not to vote for another leader, which lease reads rely on (thesis §6.4.1). The promise survives a
+    /// higher term, which the leader may not have seen. It is also assumed after a restart, because the member cannot know whether it made
+    /// one.
     /// </summary>
     private bool HasPromised => _options.ReadMode == ReadMode.Lease && _ticks < _promisedUntil;
 
     private void Promise() => _promisedUntil = _ticks + _options.ElectionTicks;
 
-    /// <summary>True if the leader requested this election. Such a leader no longer uses its lease for reads (thesis §4.2.3).</summary>
+    /// <summary>Returns whether the leader requested this election, and has therefore given up its read lease (thesis §4.2.3).</summary>
     private static bool IsTransfer(in RaftMessage m) => m.Context.Span.SequenceEqual(CampaignTransfer);
 
     private void CountUnansweredRound()
@@ -256,12 +255,12 @@ internal sealed partial class RaftMachine
     }
 
     /// <summary>
-    /// Returns whether a committed membership change is not applied yet, as an entry or as part of a snapshot. After that change, this member
-    /// may no longer be a voter (thesis §4.1).
+    /// Returns whether a committed membership change, in the log or a snapshot, has yet to be applied. It could remove this member as a
+    /// voter (thesis §4.1).
     /// </summary>
     internal bool HasUnappliedConfChange() => Log.Pending is not null || HasCommittedConfChange(Log.Applied);
 
-    /// <summary>Returns whether there is a membership change after an index, up to the commit index.</summary>
+    /// <summary>Returns whether there is a committed membership change after the given index.</summary>
     internal bool HasCommittedConfChange(ulong after)
     {
         foreach (ref readonly LogEntry entry in Log.Slice(Math.Max(after + 1, Log.FirstIndex), Log.Committed + 1, long.MaxValue).Span)
@@ -280,7 +279,7 @@ internal sealed partial class RaftMachine
         _electionElapsed = 0;
         if (_electionTimeout < _options.ElectionTicks)
         {
-            // A report of a lost leader shortened the timeout. Keeping it would depose the next leader at its first late heartbeat.
+            // The timeout was shortened for an early election. Keeping it would depose the next leader at its first late heartbeat.
             DrawElectionTimeout();
         }
     }
@@ -315,7 +314,7 @@ internal sealed partial class RaftMachine
         }
         else if (_electionElapsed >= _electionTimeout)
         {
-            // A learner does not start elections. But it must notice that it receives nothing from the leader, for example after its removal.
+            // Learners never campaign, but must still notice when the leader goes silent, for example after they are removed.
             Leader = 0;
         }
         else if (_options.FastElections && Role == RaftRole.PreCandidate && _electionElapsed % PreVoteResendTicks == 0)
@@ -326,7 +325,7 @@ internal sealed partial class RaftMachine
     }
 }
 
-/// <summary>The kind of an election.</summary>
+/// <summary>The type of election.</summary>
 internal enum CampaignKind : byte
 {
     /// <summary>The member asks whether it could win an election.</summary>
@@ -335,6 +334,6 @@ internal enum CampaignKind : byte
     /// <summary>A normal election.</summary>
     Vote,
 
-    /// <summary>An election that the leader requested. The voters do not wait for the election timeout.</summary>
+    /// <summary>An election requested by the leader. Voters do not wait for the election timeout.</summary>
     Transfer,
 }

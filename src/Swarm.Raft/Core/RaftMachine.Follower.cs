@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Processes the messages of the leader (paper §5.3, §7).</summary>
+/// <summary>Handles messages from the leader (paper §5.3, §7).</summary>
 internal sealed partial class RaftMachine
 {
     private const int IntervalsRemembered = 10;
@@ -54,16 +54,16 @@ internal sealed partial class RaftMachine
     }
 
     /// <summary>
-    /// Measures the heartbeat interval of the leader. A single long interval can be a network failure or a pause, so the shorter one of two
-    /// consecutive intervals counts. The measured value decreases slowly. So a slow leader of the past does not delay elections forever.
+    /// Estimates the leader's heartbeat interval. Uses the shorter of the last two intervals, because a single long one may be a network
+    /// glitch or pause. The estimate decays, so that a slow former leader does not delay elections forever.
     /// </summary>
     private void MeasureHeartbeat(in RaftMessage m)
     {
         int before = _heartbeatInterval;
         if (!m.Context.IsEmpty && _options.ReadMode == ReadMode.Quorum)
         {
-            // A read caused this heartbeat, so it arrived early. The next normal heartbeat comes after a full interval. But if reads never
-            // stop, the old value may belong to an earlier leader.
+            // Don't sample a heartbeat triggered by a read, because it arrives early. Do decay the estimate occasionally, or continuous
+            // reads would preserve a value from an earlier leader.
             if (_ticks - _intervalUpdated >= IntervalsRemembered * before)
             {
                 _heartbeatInterval = Decay(before);
@@ -91,7 +91,7 @@ internal sealed partial class RaftMachine
     {
         if (m.Index < Log.Committed)
         {
-            // This is an old message, or the first one of a new leader.
+            // Either a stale message or the first from a new leader.
             Log.RequireCommitted(m.Index, m.LogTerm);
             foreach (ref readonly LogEntry entry in m.Entries.Span)
             {
@@ -125,8 +125,7 @@ internal sealed partial class RaftMachine
             return;
         }
 
-        // Suggest a position where the logs may match. They cannot match where the term of this log is higher than the leader's term
-        // (paper, end of §5.3).
+        // Hint at where the logs may match, skipping entries whose term is higher than the leader's at that position (paper, end of §5.3).
         (ulong hint, ulong hintTerm) = Log.LastAtOrBelow(Math.Min(m.Index, Log.LastIndex), m.LogTerm);
         Send(
             new RaftMessage
@@ -158,7 +157,7 @@ internal sealed partial class RaftMachine
     private bool TryRestore(SnapshotMetadata snapshot)
     {
         ConfState members = snapshot.Configuration;
-        // The snapshot does not have to contain this member: a new member finds its own addition in the entries after the snapshot.
+        // The snapshot need not include this member, which may have been added by a later entry.
         if (snapshot.Index <= Log.Committed)
         {
             Log.RequireCommitted(snapshot.Index, snapshot.Term);

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>
-/// The work of a leader: accept proposals, replicate and commit them (paper §5.3, §5.4; flow control as in thesis §10.2).
-/// </summary>
+/// <summary>Leader logic: accepts, replicates and commits proposals (paper §5.3, §5.4; flow control as in thesis §10.2).</summary>
 internal sealed partial class RaftMachine
 {
-    /// <summary>Size of this leader's proposals that were not passed to the program to be applied yet, in bytes.</summary>
+    /// <summary>The size, in bytes, of this leader's proposals that have not yet been handed to the application to apply.</summary>
     private long _uncommitted;
 
-    /// <summary>The latest run of entries whose commit needs no message of its own. It counts only while it is the end of the log.</summary>
+    /// <summary>
+    /// The latest run of entries whose commit need not be announced immediately. Applies only while the run is at the end of the log.
+    /// </summary>
     private (ulong First, ulong Last) _notUrgent;
 
     private ulong LastUrgentIndex => _notUrgent.Last == Log.LastIndex ? _notUrgent.First - 1 : Log.LastIndex;
 
-    /// <summary>Lets the commit index of the last entry travel with the next entry or heartbeat.</summary>
+    /// <summary>Lets the last entry's commit notification piggyback on the next append or heartbeat.</summary>
     internal void MarkLastAsNotUrgent() =>
         _notUrgent = (_notUrgent.Last == Log.LastIndex - 1 ? _notUrgent.First : Log.LastIndex, Log.LastIndex);
 
@@ -46,7 +46,7 @@ internal sealed partial class RaftMachine
         return ProposalResult.Accepted;
     }
 
-    /// <summary>Reduces the size of the uncommitted proposals, because these entries are committed.</summary>
+    /// <summary>Subtracts newly committed entries from the uncommitted byte count.</summary>
     internal void OnCommitted(ReadOnlySpan<LogEntry> entries)
     {
         if (Role == RaftRole.Leader)
@@ -59,7 +59,7 @@ internal sealed partial class RaftMachine
         }
     }
 
-    /// <summary>Notes that more entries are durable on this member. This counts like a response of another member.</summary>
+    /// <summary>Counts the leader's newly persisted entries toward the quorum, like an acknowledgment from a follower.</summary>
     internal void OnStable()
     {
         if (Role == RaftRole.Leader && Tracker.Find(Id) is { } self && self.Acknowledge(Log.Stable))
@@ -68,7 +68,7 @@ internal sealed partial class RaftMachine
         }
     }
 
-    /// <summary>Sends the entries and commit indexes that are due since the last call.</summary>
+    /// <summary>Sends pending entries and commit index updates.</summary>
     internal void FlushAppends()
     {
         if (!_appendsDue || Role != RaftRole.Leader)
@@ -96,7 +96,7 @@ internal sealed partial class RaftMachine
 
     internal void OnUnreachable(ulong id)
     {
-        // Messages in flight are probably lost. Send one message to find out which entries the member has.
+        // In-flight messages were probably lost, so probe to find out which entries the member has.
         if (Role == RaftRole.Leader && Tracker.Find(id) is { State: ProgressState.Replicate } member)
         {
             member.BecomeProbe();
@@ -115,8 +115,7 @@ internal sealed partial class RaftMachine
             member.ClearPendingSnapshot();
         }
 
-        // Wait for a response of the member, for example to a heartbeat, before the next attempt. Otherwise failed attempts could follow
-        // each other without a delay.
+        // Pause until the member responds, for example to a heartbeat, so that failed transfers are not retried in a tight loop.
         member.BecomeProbe();
         member.ProbeSent = true;
     }
@@ -206,7 +205,7 @@ internal sealed partial class RaftMachine
 
         if (m.Index > Log.LastIndex)
         {
-            // The response is wrong: this log does not contain that entry.
+            // Ignore an acknowledgment beyond the end of our log.
             return;
         }
 
@@ -246,7 +245,7 @@ internal sealed partial class RaftMachine
             _appendsDue = true;
         }
 
-        // The first request can be lost. The successor also ignores it until it has applied a change of the members.
+        // Resend MsgTimeoutNow: the first may have been lost, or ignored while the target had an unapplied membership change.
         if (m.From == TransferTarget && member.Match == Log.LastIndex)
         {
             SendTimeoutNow(m.From);
@@ -260,7 +259,7 @@ internal sealed partial class RaftMachine
     {
         foreach (LogEntry entry in m.Entries.Span)
         {
-            // The member that forwarded the proposal gets no response. For this member, a rejection looks like a lost message.
+            // Forwarded proposals get no response, so to the sender a rejection looks like a lost message.
             if (entry.Type == EntryType.Normal)
             {
                 _ = Propose(entry.Data, EntryType.Normal);
@@ -290,7 +289,9 @@ internal sealed partial class RaftMachine
         return ProposalResult.Accepted;
     }
 
-    /// <summary>Commits the entries that a quorum has. Only an entry of the current term can be counted (paper §5.4.2, figure 8).</summary>
+    /// <summary>
+    /// Commits the entries stored on a quorum. Replicas are counted only for entries from the current term (paper §5.4.2, figure 8).
+    /// </summary>
     private void UpdateCommitIndex()
     {
         ulong reached = Math.Min(Tracker.QuorumMatch(), Log.LastIndex);
@@ -348,7 +349,7 @@ internal sealed partial class RaftMachine
 
     private bool TrySendSnapshot(Progress member)
     {
-        // A snapshot is expensive, so send it only to a member that responds. Until then, heartbeats check the member.
+        // Snapshots are expensive, so wait until heartbeats show that the member is responsive.
         member.MustSendOnce = false;
         if (!member.RecentActive)
         {
@@ -357,8 +358,7 @@ internal sealed partial class RaftMachine
 
         if (!Log.Snapshot.Configuration.IsMember(member.Id))
         {
-            // The snapshot was created before this member was added. Members with etcd's library reject a snapshot that does not contain
-            // them.
+            // The snapshot predates this member, and etcd's Raft library rejects a snapshot that does not list the recipient.
             SnapshotRequired = true;
             return false;
         }
@@ -383,7 +383,7 @@ internal sealed partial class RaftMachine
         {
             if (member.Id != Id)
             {
-                // Do not send a commit index above the last matching entry: the log of the member may differ there.
+                // Cap the commit index at the last matching entry, because the member's log may diverge after it.
                 Send(
                     new RaftMessage
                     {
@@ -417,7 +417,7 @@ internal sealed partial class RaftMachine
             _electionElapsed = 0;
             ResetActivity();
 
-            // After this time, a leadership transfer has failed. Proposals must be possible again (thesis §3.10).
+            // Abort a timed-out leadership transfer, so that proposals can resume (thesis §3.10).
             if (TransferTarget != 0)
             {
                 EndTransfer();

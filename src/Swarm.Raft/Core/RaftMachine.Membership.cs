@@ -4,10 +4,10 @@ namespace Swarm.Raft;
 /// <summary>Membership changes (paper §6, thesis §4) and leadership transfers (thesis §3.10).</summary>
 internal sealed partial class RaftMachine
 {
-    /// <summary>The id of the member that shall become the leader; 0 if no transfer is in progress.</summary>
+    /// <summary>The id of the leadership transfer target, or 0 if no transfer is in progress.</summary>
     internal ulong TransferTarget { get; private set; }
 
-    /// <summary>The index of the last entry that may be a membership change and is not applied yet.</summary>
+    /// <summary>The index of the last entry that may be an unapplied membership change.</summary>
     internal ulong PendingConfIndex { get; private set; }
 
     internal ProposalResult ProposeConfChange(ReadOnlyMemory<byte> data, EntryType type)
@@ -19,8 +19,8 @@ internal sealed partial class RaftMachine
 
         ConfChangeV2 change = MembershipChange.Of(new LogEntry(0, 0, data, type));
 
-        // Only one change can be in progress: a quorum without knowledge of the first change could commit the second one (thesis §4.1). If
-        // none is in progress, the configuration does not change before this change. So an impossible change can be rejected now.
+        // Allow only one change at a time, or a quorum unaware of the first could commit the second (thesis §4.1). With none pending, the
+        // configuration is stable, so this change can be validated up front.
         if (
             PendingConfIndex > Log.Applied
             || (change.Changes.Count == 0 && !Tracker.Configuration.IsJoint)
@@ -43,12 +43,12 @@ internal sealed partial class RaftMachine
     {
         Tracker.Reconfigure(MembershipChange.Apply(Tracker.Configuration, change), Log.LastIndex);
 
-        // If a member still needs a snapshot, the next message to this member requests it again.
+        // If a member still needs a snapshot, the next send to it sets this again.
         SnapshotRequired = false;
         ConfState members = Tracker.Configuration;
         if (Role != RaftRole.Follower && !members.IsVoter(Id))
         {
-            // A removed leader leads until it has applied its removal (thesis §4.2.2). A candidate that was removed has lost the election.
+            // A removed leader steps down once it applies its removal (thesis §4.2.2). A removed candidate abandons its election.
             BecomeFollower(Term, 0);
         }
 
@@ -57,7 +57,7 @@ internal sealed partial class RaftMachine
             return members;
         }
 
-        // The new quorum may have more entries, and a new member has none.
+        // The new quorum may allow more entries to commit, and new members need to catch up.
         UpdateCommitIndex();
         _appendsDue = true;
         ReleaseConfirmed();
@@ -70,20 +70,18 @@ internal sealed partial class RaftMachine
     }
 
     /// <summary>
-    /// Continues an election that waited for a membership change. Leaves a joint configuration that ends automatically, when all entries up
-    /// to it are applied.
+    /// Resumes an election that was waiting for a membership change, or leaves an auto-leave joint configuration once it has been applied.
     /// </summary>
     internal void OnApplied()
     {
         if (Role is RaftRole.PreCandidate or RaftRole.Candidate)
         {
-            // The last vote can show that a membership change is committed. Then the result is known only after this change is applied.
+            // The final vote may have revealed a committed membership change, which had to be applied before the election could be decided.
             ConcludeElection();
             return;
         }
 
-        // Do not do this during a leadership transfer: the successor may not have the new entry yet, and could lose the election for this
-        // reason.
+        // Don't auto-leave during a leadership transfer, because the target could lose the election for lack of the new entry.
         if (
             Role == RaftRole.Leader
             && TransferTarget == 0
@@ -91,7 +89,7 @@ internal sealed partial class RaftMachine
             && PendingConfIndex <= Log.Applied
         )
         {
-            // The entry has no data, so the limit for proposals cannot delay it.
+            // The entry is empty, so the uncommitted size limit does not apply.
             Log.Append(new LogEntry(Term, Log.LastIndex + 1, default, EntryType.ConfChangeV2));
             PendingConfIndex = Log.LastIndex;
             _appendsDue = true;
@@ -150,8 +148,7 @@ internal sealed partial class RaftMachine
 
     private void SendTimeoutNow(ulong id)
     {
-        // The election that follows ignores all leases, even if this message arrives late. So this leader must not use its lease again in
-        // this term.
+        // The resulting election ignores leases, however late this message arrives, so stop serving lease reads for the rest of this term.
         _mayBeSuperseded = true;
         Send(new RaftMessage { Type = MessageType.MsgTimeoutNow, To = id });
     }

@@ -4,8 +4,8 @@ using System.Buffers.Binary;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Linearizable reads without a log entry (thesis §6.4). Each heartbeat contains the number of a round. A response confirms that this
-/// leader still led when the round started. This completes all reads that arrived before the round.
+/// Linearizable reads that bypass the log (thesis §6.4). Heartbeats carry a round number. Responses from a quorum confirm that this member
+/// was still leader when the round started, which completes all reads received before then.
 /// </summary>
 internal sealed partial class RaftMachine
 {
@@ -24,8 +24,8 @@ internal sealed partial class RaftMachine
     internal bool HasReadStates => _readStates.Count > 0;
 
     /// <summary>
-    /// The number of ticks for which the response of a quorum is valid. It is the part of the minimum election timeout that remains in the
-    /// worst case: both clocks are 10 % off in opposite directions, and each side loses up to one tick to rounding.
+    /// The lease duration in ticks: the minimum election timeout, less a margin for both clocks drifting 10% in opposite directions and one
+    /// tick of rounding on each side.
     /// </summary>
     private int LeaseTicks => ((_options.ElectionTicks - 1) * 9 / 11) - 1;
 
@@ -43,8 +43,8 @@ internal sealed partial class RaftMachine
 
     /// <summary>Starts a read. Returns false if no leader is known, or if too many reads are waiting.</summary>
     /// <param name="context">Identifies the read.</param>
-    /// <param name="from">The member that reads.</param>
-    /// <param name="canWait">True if the next regular heartbeat is early enough to start its round.</param>
+    /// <param name="from">The member that requested the read.</param>
+    /// <param name="canWait">Whether the read can wait for the next regular heartbeat.</param>
     internal bool ReadIndex(ReadOnlyMemory<byte> context, ulong from, bool canWait = false)
     {
         if (Role != RaftRole.Leader)
@@ -195,7 +195,7 @@ internal sealed partial class RaftMachine
         }
         else
         {
-            // The member waits until it has applied this index.
+            // The reader will wait to apply this index, so send any deferred commit notification now.
             _appendsDue |= _notUrgent.Last == Log.LastIndex;
             _notUrgent = default;
             Send(

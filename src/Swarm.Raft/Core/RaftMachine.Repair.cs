@@ -4,20 +4,21 @@ using System.Buffers.Binary;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Lets a member return with its id, although it may have forgotten entries and votes. It must not use its log for any decision until it has
-/// them again (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). There are three steps:
+/// Lets a member that may have lost entries and votes rejoin under the same id. It must not base any decision on its log until it has
+/// recovered (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", FAST 2018). Repair has three steps:
 /// <list type="number">
-/// <item>It confirms nothing, and sends a read. So a quorum of the others confirms the current term. Each later leader is elected after
-/// the start of this member.</item>
-/// <item>It ends this term, because its leader may count on forgotten entries. It sends a read to the next leader. The response shows that
-/// the others have committed a new entry alone. A candidate with a forgotten vote lacks this entry, so it can no longer win.</item>
-/// <item>It follows this leader as usual. It votes again when it has stored the index of this read.</item>
+/// <item>Acknowledge nothing, and send a read so that a quorum of the others confirms the current term. Any later leader must have been
+/// elected after this member started.</item>
+/// <item>Force a new term, because the current leader may be relying on lost entries, and send a read to the next leader. The response
+/// proves that the others committed a new entry unaided. A candidate holding a forgotten vote lacks that entry and can no longer
+/// win.</item>
+/// <item>Follow the leader as usual, and resume voting once the log is durable up to the read index.</item>
 /// </list>
-/// These are usual messages, so the leader can use etcd's library. After a restart, the member begins with the first step.
+/// Only standard messages are used, so the leader can be running etcd's Raft library. After a restart, repair starts over.
 /// </summary>
 internal sealed partial class RaftMachine
 {
-    // No read of the program has this context: RaftNode uses 8 bytes.
+    // Cannot collide with application reads, for which RaftNode uses 8-byte contexts.
     private readonly byte[] _repairContext = [.. "repair"u8, .. new byte[sizeof(ulong)]];
     private ulong _termBeforeRepair;
     private ulong _repairIndex;
@@ -27,7 +28,7 @@ internal sealed partial class RaftMachine
 
     private bool MustStaySilent => IsRepairing && _repairIndex == 0;
 
-    /// <summary>Sets the number that distinguishes the reads of this start from those of earlier starts.</summary>
+    /// <summary>Sets the id that distinguishes current repair reads from those sent before a restart.</summary>
     internal void SetRepairId(ulong id) => BinaryPrimitives.WriteUInt64BigEndian(_repairContext.AsSpan(^sizeof(ulong)), id);
 
     private bool IsRepairResponse(in RaftMessage m) =>
@@ -51,7 +52,7 @@ internal sealed partial class RaftMachine
         }
         else if (isFromLeader && _repairAskedAt != _ticks)
         {
-            // Each read causes a heartbeat, so there is only one in each tick.
+            // Each read triggers another heartbeat, so send at most one per tick.
             _repairAskedAt = _ticks;
             Send(
                 new RaftMessage
@@ -79,7 +80,7 @@ internal sealed partial class RaftMachine
         {
             IsRepairing = false;
 
-            // It may have voted in this term.
+            // This member may already have voted in this term, so prevent a second vote.
             Vote = Id;
         }
     }

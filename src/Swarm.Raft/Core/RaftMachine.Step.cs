@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Processes a message: first by its term (paper §5.1), then by the role of this member.</summary>
+/// <summary>Dispatches incoming messages, first by term (paper §5.1) and then by this member's role.</summary>
 internal sealed partial class RaftMachine
 {
     internal void Step(in RaftMessage m)
@@ -40,7 +40,7 @@ internal sealed partial class RaftMachine
         }
     }
 
-    /// <summary>Processes the higher term of a message. Returns false if the message must be ignored.</summary>
+    /// <summary>Handles a message with a higher term. Returns false if processing should stop.</summary>
     private bool StepNewerTerm(in RaftMessage m)
     {
         bool isRequest = m.Type is MessageType.MsgVote or MessageType.MsgPreVote;
@@ -55,8 +55,7 @@ internal sealed partial class RaftMachine
             return false;
         }
 
-        // A pre-vote is about a future term, so it changes no term. The same is true for a granted pre-vote. A rejection contains the
-        // current term of the sender.
+        // Pre-vote requests and grants refer to a future term, so don't adopt it. Rejections carry the sender's actual term.
         if (m.Type == MessageType.MsgPreVote || (m.Type == MessageType.MsgPreVoteResp && !m.Reject))
         {
             return true;
@@ -70,16 +69,15 @@ internal sealed partial class RaftMachine
         BecomeFollower(m.Term, fromLeader ? m.From : 0);
         if (isRepairRequest)
         {
-            // The sender only needs a new term. So nobody has to wait for an election timeout.
+            // A repairing member only needs a new term, so campaign without waiting for an election timeout.
             Campaign(CampaignKind.Transfer);
             return false;
         }
 
         if (m.Type == MessageType.MsgVote && !led)
         {
-            // Only a granted vote restarts the election timer (paper §5.2). Some members wait longer, because they measured slow
-            // heartbeats. Without this rule, a candidate that cannot win could restart their timers again and again, and they would never
-            // start an election.
+            // Only granting a vote resets the election timer (paper §5.2). Otherwise, a candidate that cannot win could keep members with
+            // longer timeouts (due to slow heartbeats) from ever campaigning.
             _electionElapsed = elapsed;
             _electionTimeout = timeout;
         }
@@ -91,15 +89,14 @@ internal sealed partial class RaftMachine
     {
         if (m.Type is MessageType.MsgHeartbeat or MessageType.MsgApp)
         {
-            // This member increased its term while it was disconnected. The other members reject its votes as long as the leader is
-            // healthy. A response with the higher term makes the leader step down, so that the group can agree on one term again. The paper
-            // has the same rule (§5.1). Members with etcd's library respond only with CheckQuorum or pre-votes. Then a member that cannot
-            // start elections would stay behind forever.
+            // This member's term advanced while it was partitioned, but the others ignore its vote requests while the leader is healthy.
+            // Replying with the higher term makes the leader step down so that terms converge (paper §5.1). Unlike etcd, reply even without
+            // CheckQuorum or pre-votes, or a member that cannot campaign would never catch up.
             Send(new RaftMessage { Type = MessageType.MsgAppResp, To = m.From });
         }
         else if (m.Type == MessageType.MsgPreVote)
         {
-            // Report the new term. Otherwise a member with pre-votes and an old term could repeat its request forever.
+            // Report the current term, or the sender could retry its stale pre-vote forever.
             Send(VoteResponse(pre: true, m.From, Term, granted: false));
         }
     }
@@ -124,8 +121,7 @@ internal sealed partial class RaftMachine
                 AddReadState(m.Index, m.Entries.Span[0].Data);
                 break;
             case MessageType.MsgTimeoutNow when Role == RaftRole.Follower:
-                // The leader requested this election. So it needs no pre-vote, and voters do not wait for the election timeout (thesis
-                // §3.10).
+                // The leader requested this election, so skip the pre-vote. Voters won't wait for the election timeout (thesis §3.10).
                 Campaign(CampaignKind.Transfer);
                 break;
         }

@@ -2,9 +2,9 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// The Raft algorithm: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm", extended version (the paper), and
-/// Ongaro, "Consensus: Bridging Theory and Practice" (the thesis). The messages have the same meaning as in etcd's library. This file
-/// contains the state and the roles.
+/// Implements the Raft algorithm. "The paper" refers to Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm"
+/// (extended version), and "the thesis" to Ongaro, "Consensus: Bridging Theory and Practice". Message semantics match etcd's Raft library.
+/// This file contains the state and role transitions.
 /// </summary>
 internal sealed partial class RaftMachine
 {
@@ -13,12 +13,12 @@ internal sealed partial class RaftMachine
     private readonly Outbox _now;
     private readonly Outbox _afterPersist;
 
-    /// <summary>Ticks since the last message of the leader. On the leader: ticks since the last check that a quorum is active.</summary>
+    /// <summary>Ticks since the last message from the leader or, on the leader, since the last quorum check.</summary>
     private int _electionElapsed;
     private int _heartbeatElapsed;
     private int _electionTimeout;
 
-    /// <summary>Ticks since the start.</summary>
+    /// <summary>Ticks since startup.</summary>
     private long _ticks;
 
     /// <summary>True if other members may need entries or a new commit index.</summary>
@@ -79,7 +79,7 @@ internal sealed partial class RaftMachine
 
     private void BecomePreCandidate()
     {
-        // The term and the vote do not change, so a pre-vote disturbs no other member (thesis §9.6).
+        // Keep the term and vote, so that a pre-vote does not disrupt other members (thesis §9.6).
         Tracker.ResetVotes();
         Leader = 0;
         Role = RaftRole.PreCandidate;
@@ -104,10 +104,10 @@ internal sealed partial class RaftMachine
             self.RecentActive = true;
         }
 
-        // The entries that are not applied yet may contain a membership change.
+        // Any unapplied entry could be a membership change.
         PendingConfIndex = Log.LastIndex;
 
-        // Entries of earlier terms are committed only together with an entry of the current term (paper §5.4.2). This is that entry.
+        // Append a no-op, because entries from earlier terms can only commit along with one from the current term (paper §5.4.2).
         Log.Append(new LogEntry(Term, Log.LastIndex + 1, default));
         _appendsDue = true;
     }
@@ -143,7 +143,7 @@ internal sealed partial class RaftMachine
 
     private void Send(in RaftMessage message) => Stamp(message, _now);
 
-    /// <summary>Sends a message that depends on data that is not durable yet.</summary>
+    /// <summary>Queues a message to be sent once pending writes are durable.</summary>
     private void SendAfterPersist(in RaftMessage message) => Stamp(message, _afterPersist);
 
     private void Stamp(in RaftMessage message, Outbox to)

@@ -3,7 +3,7 @@ using System.ComponentModel;
 
 namespace Swarm.Raft;
 
-/// <summary>The status of a member at one moment. Immutable.</summary>
+/// <summary>An immutable, point-in-time view of a member's status.</summary>
 public sealed record RaftStatus
 {
     /// <summary>Gets the id of the member.</summary>
@@ -15,26 +15,26 @@ public sealed record RaftStatus
     /// <summary>Gets the leader and the role.</summary>
     public SoftState SoftState { get; internal init; }
 
-    /// <summary>Gets the first entry in the log.</summary>
+    /// <summary>Gets the index of the first log entry.</summary>
     public ulong FirstIndex { get; internal init; }
 
-    /// <summary>Gets the last entry in the log.</summary>
+    /// <summary>Gets the index of the last log entry.</summary>
     public ulong LastIndex { get; internal init; }
 
-    /// <summary>Gets the last applied entry.</summary>
+    /// <summary>Gets the index of the last applied entry.</summary>
     public ulong Applied { get; internal init; }
 
-    /// <summary>Gets the members.</summary>
+    /// <summary>Gets the group's membership.</summary>
     public ConfState Configuration { get; internal init; } = ConfState.Empty;
 
-    /// <summary>Gets the id of the member that shall become the leader; 0 if no transfer is in progress.</summary>
+    /// <summary>Gets the id of the leadership transfer target, or 0 if no transfer is in progress.</summary>
     public ulong TransferTarget { get; internal init; }
 
-    /// <summary>Gets the information of a leader about each member, by id. Empty on other members.</summary>
+    /// <summary>Gets each member's replication status, ordered by id. The list is empty unless this member is the leader.</summary>
     public IReadOnlyList<MemberStatus> Members { get; internal init; } = [];
 
     /// <summary>Gets the term of the last entry in the log.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ulong LastTerm { get; init; }
 }

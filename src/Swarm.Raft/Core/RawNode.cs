@@ -2,9 +2,9 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// One member of a Raft group, as a deterministic state machine. Its methods are the inputs. <see cref="TakeReady"/> returns the work to
-/// do. The member has no thread, clock, disk or network. The same inputs give the same outputs. Not thread-safe. The interface and the
-/// messages are similar to etcd's library. <see cref="Ready"/> describes which data must be durable before which message is sent.
+/// A Raft member implemented as a deterministic state machine, with no threads, clock or I/O. Drive it by calling its methods, and collect
+/// the resulting work from <see cref="TakeReady"/>. <see cref="Ready"/> specifies what must be persisted before messages are sent. The API
+/// and messages resemble etcd's Raft library. This class is not thread-safe.
 /// </summary>
 public sealed class RawNode
 {
@@ -15,11 +15,10 @@ public sealed class RawNode
     private HardState _hardState;
     private SoftState _softState;
 
-    /// <summary>Creates a member, new or from the content of its disk.</summary>
+    /// <summary>Creates a member from new or recovered state.</summary>
     /// <param name="options">The options. Do not change them after this call.</param>
-    /// <param name="state">The state to start with.</param>
-    /// <exception cref="ArgumentException">An option is out of range, or the state contradicts itself. The message contains the
-    /// details.</exception>
+    /// <param name="state">The initial state.</param>
+    /// <exception cref="ArgumentException">An option is out of range, or the state is inconsistent.</exception>
     public RawNode(RaftOptions options, RaftInitialState state)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -31,7 +30,7 @@ public sealed class RawNode
         _softState = _machine.SoftState;
     }
 
-    /// <summary>Gets whether there is work to do. <see cref="TakeReady"/> returns this work.</summary>
+    /// <summary>Gets whether <see cref="TakeReady"/> has work to return.</summary>
     public bool HasReady =>
         _now.Count > 0
         || _afterPersist.Count > 0
@@ -45,7 +44,7 @@ public sealed class RawNode
         || _machine.SoftState != _softState
         || _machine.VoteForSelf != 0;
 
-    /// <summary>Gets the id of the leader; 0 if no leader is known.</summary>
+    /// <summary>Gets the leader's id, or 0 if no leader is known.</summary>
     public ulong Leader => _machine.Leader;
 
     /// <summary>Gets the role of this member.</summary>
@@ -57,16 +56,16 @@ public sealed class RawNode
     /// <inheritdoc cref="HardState.IsRepairing"/>
     public bool IsRepairing => _machine.IsRepairing;
 
-    /// <summary>Gets the index of the last log entry. On a leader, this is the entry of the latest proposal.</summary>
+    /// <summary>Gets the index of the last log entry, which on a leader is the latest proposal.</summary>
     public ulong LastIndex => _machine.Log.LastIndex;
 
     /// <summary>Gets the index of the last entry that is known to be committed.</summary>
     public ulong Committed => _machine.Log.Committed;
 
-    /// <summary>Gets the members after the last applied change.</summary>
+    /// <summary>Gets the membership as of the last applied change.</summary>
     public ConfState Configuration => _machine.Tracker.Configuration;
 
-    /// <summary>Gets the complete status of the member: a new object for each call.</summary>
+    /// <summary>Gets the member's full status. Each call allocates a new object.</summary>
     public RaftStatus Status =>
         new()
         {
@@ -83,40 +82,42 @@ public sealed class RawNode
         };
 
     /// <summary>
-    /// Gets whether the program should create a new snapshot. True on a leader if a new member needs a snapshot, but the
-    /// latest snapshot was created before that member joined. <see cref="Compact"/> resets this property.
+    /// Gets whether the application should take a snapshot, because this leader needs one for a member that joined after the latest was
+    /// taken. <see cref="Compact"/> resets this property.
     /// </summary>
     public bool SnapshotRequired => _machine.SnapshotRequired && Role == RaftRole.Leader;
 
-    /// <summary>Gets whether this member leads a group without other members. Then a tick changes nothing.</summary>
+    /// <summary>Gets whether this member leads a single-member group, in which case ticks have no effect.</summary>
     internal bool LeadsAlone => Role == RaftRole.Leader && _machine.Tracker.Members is [var only] && only.Id == _machine.Id;
 
     private bool HasCommitted => _machine.Log.Applying == _machine.Log.Applied && _machine.Log.HasUnapplied;
 
     private bool HasSnapshot => _machine.Log.Pending is not null && !_machine.Log.IsPendingTaken;
 
-    /// <summary>Advances the time by one tick. The program decides how long a tick is (<see cref="RaftOptions.ElectionTicks"/>).</summary>
+    /// <summary>
+    /// Advances time by one tick. The application chooses the tick duration (see <see cref="RaftOptions.ElectionTicks"/>).
+    /// </summary>
     public void Tick() => _machine.Tick();
 
-    /// <summary>Processes a message from another member. Old messages and messages from unknown members have no effect.</summary>
+    /// <summary>Processes a message from another member. It is safe to pass stale messages.</summary>
     /// <param name="message">The received message.</param>
-    /// <exception cref="ArgumentException">The message is malformed, or not for this member. It had no effect.</exception>
-    /// <exception cref="RaftStateException">The message contradicts entries that are committed here. Stop this member.</exception>
+    /// <exception cref="ArgumentException">The message is malformed or addressed to another member, and was ignored.</exception>
+    /// <exception cref="RaftStateException">The message conflicts with locally committed entries. Stop this member.</exception>
     public void Step(in RaftMessage message)
     {
         MessageCheck.ThrowIfMalformed(message, _machine.Id);
         _machine.Step(message);
     }
 
-    /// <summary>Proposes a new entry. A leader appends the entry. A follower may forward it to the leader.</summary>
-    /// <param name="data">The content of the entry. It is not copied: do not change it after this call.</param>
+    /// <summary>Proposes an entry. A leader appends it, and a follower may forward it to the leader.</summary>
+    /// <param name="data">The entry's payload. It is not copied, so do not modify it after this call.</param>
     /// <returns>The immediate result. The entry is committed only when <see cref="Ready.Committed"/> contains it.</returns>
     public ProposalResult Propose(ReadOnlyMemory<byte> data) => _machine.Propose(data, EntryType.Normal);
 
     /// <inheritdoc cref="RaftMachine.MarkLastAsNotUrgent"/>
     internal void MarkLastAsNotUrgent() => _machine.MarkLastAsNotUrgent();
 
-    /// <summary>Proposes a change of one member.</summary>
+    /// <summary>Proposes a single-member configuration change.</summary>
     /// <returns>The immediate result.</returns>
     public ProposalResult ProposeConfChange(ConfChange change)
     {
@@ -124,7 +125,7 @@ public sealed class RawNode
         return _machine.ProposeConfChange(change.Encode(), EntryType.ConfChange);
     }
 
-    /// <summary>Proposes a change of several members in one step.</summary>
+    /// <summary>Proposes a configuration change that affects several members atomically.</summary>
     /// <returns>The immediate result.</returns>
     public ProposalResult ProposeConfChange(ConfChangeV2 change)
     {
@@ -133,13 +134,14 @@ public sealed class RawNode
     }
 
     /// <summary>
-    /// Applies a committed membership change. Call this method for each such entry, in the order of the applied entries. A change has no
-    /// effect if a newer snapshot from the leader already contains it. An impossible change has no effect either, for example the removal
-    /// of the last voter.
+    /// Applies a committed membership change. Call this for each such entry, in log order. The change is ignored if a newer snapshot from
+    /// the leader already includes it, or if it is invalid, such as removing the last voter.
     /// </summary>
     /// <param name="entry">The entry, of type ConfChange or ConfChangeV2.</param>
-    /// <returns>The new members.</returns>
-    /// <exception cref="ArgumentException">The entry is not a membership change, or its data is not valid. Nothing changed.</exception>
+    /// <returns>The resulting membership.</returns>
+    /// <exception cref="ArgumentException">
+    /// The entry is malformed or is not a membership change. The configuration is unchanged.
+    /// </exception>
     public ConfState ApplyConfChange(in LogEntry entry)
     {
         ConfChangeV2 change = MembershipChange.Of(entry);
@@ -149,67 +151,64 @@ public sealed class RawNode
     }
 
     /// <summary>
-    /// Starts an election now, with a pre-vote if that is enabled. Has no effect on a leader or on a member that cannot vote. With lease
-    /// reads, it also has no effect within <see cref="RaftOptions.ElectionTicks"/> after the start or the last message of a leader.
+    /// Starts an election immediately, with a pre-vote if enabled. Has no effect on a leader or non-voter. With lease reads, it also has no
+    /// effect within <see cref="RaftOptions.ElectionTicks"/> of startup or of the last message from a leader.
     /// </summary>
     public void Campaign() => _machine.Campaign(_options.PreVote ? CampaignKind.PreVote : CampaignKind.Vote);
 
     /// <summary>
-    /// Ends the leadership of this member without a chosen successor. An election follows. Has no effect if this member does not lead in
-    /// the given term.
+    /// Steps down without choosing a successor, which leads to an election. Has no effect unless this member is the leader in the given
+    /// term.
     /// </summary>
     public void StepDown(ulong term) => _machine.StepDown(term);
 
     /// <summary>
-    /// Requests a leadership transfer to another voter. The leader sends the missing entries to this voter, which then starts an election.
-    /// During this time, proposals are rejected, for one election timeout at most.
+    /// Requests a leadership transfer. The leader brings the target up to date, and the target then starts an election. Proposals are
+    /// rejected in the meantime, for up to one election timeout.
     /// </summary>
-    /// <param name="id">The id of the voter.</param>
+    /// <param name="id">The id of the target voter.</param>
     public void TransferLeadership(ulong id) => _machine.TransferTo(id);
 
     /// <summary>
-    /// Requests an index at which a read is linearizable. <see cref="Ready.ReadStates"/> returns it later. It may never arrive, for example
-    /// if a message is lost.
+    /// Requests the index for a linearizable read. The result is delivered in <see cref="Ready.ReadStates"/>, but may never arrive, for
+    /// example if a message is lost.
     /// </summary>
     /// <param name="context">Data that identifies the read. It is not copied.</param>
-    /// <returns>False if no leader is known, or if too many reads are waiting. Then nothing was requested.</returns>
+    /// <returns>True if the read was requested; false if no leader is known or too many reads are pending.</returns>
     public bool ReadIndex(ReadOnlyMemory<byte> context) => _machine.ReadIndex(context, _machine.Id);
 
     internal bool RequestRead(ReadOnlyMemory<byte> context, bool canWait) => _machine.ReadIndex(context, _machine.Id, canWait);
 
     /// <summary>Reports that the transport could not send a message to a member.</summary>
-    /// <param name="id">The id of that member.</param>
+    /// <param name="id">The id of the unreachable member.</param>
     public void ReportUnreachable(ulong id) => _machine.OnUnreachable(id);
 
-    /// <summary>
-    /// Reports that the transfer of a MsgSnap ended. Call this once for each MsgSnap. Otherwise the member receives no more entries.
-    /// </summary>
+    /// <summary>Reports the outcome of a snapshot transfer. Call this once for each MsgSnap, or replication to the member stalls.</summary>
     /// <param name="id">The id of the member.</param>
     /// <param name="arrived">True if the member has received the complete snapshot.</param>
     public void ReportSnapshot(ulong id, bool arrived) => _machine.SnapshotSent(id, arrived);
 
     /// <summary>
-    /// Reports whether the process of a member is healthy. <see cref="RaftOptions.MaxPreVoteRounds"/> uses this information. Call it only
-    /// for members that may not support pre-votes. A member that supports them is silent while it receives messages from its leader, and a
-    /// normal election would disturb this leader.
+    /// Reports whether a member's process is healthy, for use by <see cref="RaftOptions.MaxPreVoteRounds"/>. Call this only for members
+    /// that may not support pre-votes. Other members deliberately ignore pre-votes while they have a leader, and falling back to a regular
+    /// election would disrupt that leader.
     /// </summary>
     /// <param name="id">The id of the member.</param>
     /// <param name="healthy">True if the process is healthy.</param>
     public void ReportHealthy(ulong id, bool healthy) => _machine.SetHealthy(id, healthy);
 
     /// <summary>
-    /// Reports that the connection to the leader was reset, and that the process of the leader does not respond. A follower then starts an
-    /// election within a few ticks, and can vote for others immediately. Has no effect with lease reads, or if another member is the
-    /// leader.
+    /// Reports that the connection to the leader was reset and its process is not responding. A follower then starts an election within a
+    /// few ticks, and can vote for others immediately. Has no effect with lease reads, or if the leader has changed.
     /// </summary>
-    /// <param name="leader">The id of that leader.</param>
+    /// <param name="leader">The id of the lost leader.</param>
     public void ReportLeaderLost(ulong leader) => _machine.OnLeaderLost(leader);
 
-    /// <summary>Takes the work to do now. The result is empty if <see cref="HasReady"/> is false.</summary>
-    /// <returns>The work. See <see cref="Ready"/>.</returns>
+    /// <summary>Takes the pending work, which is empty if <see cref="HasReady"/> is false.</summary>
+    /// <returns>A <see cref="Ready"/> that describes the work.</returns>
     public Ready TakeReady()
     {
-        // Reads first: their heartbeat is small, so it should not wait behind entries.
+        // Flush reads first, so that their small heartbeats are not queued behind entries.
         _machine.FlushReads();
         _machine.FlushAppends();
         RaftLog log = _machine.Log;
@@ -218,8 +217,8 @@ public sealed class RawNode
         ReadOnlyMemory<LogEntry> entries = log.Unwritten();
         ReadOnlyMemory<LogEntry> committed = HasCommitted ? log.Unapplied(_options.MaxApplyBytes) : default;
 
-        // After a restart, a member uses only the membership changes that it knows to be committed. If all members forget such a change, they
-        // need votes of the old members, which may be off.
+        // Sync the commit index when it covers a membership change. If all members forgot that commit in a restart, they would need votes
+        // from former members, which may be offline.
         bool commitsMembers = hard.Commit != _hardState.Commit && !HasSnapshot && _machine.HasCommittedConfChange(_hardState.Commit);
         var ready = new Ready
         {
@@ -256,8 +255,8 @@ public sealed class RawNode
     }
 
     /// <summary>
-    /// Reports that the data of a <see cref="Ready"/> is durable and its messages are sent. Call this in the order in which the
-    /// <see cref="Ready"/>s were taken.
+    /// Reports that a <see cref="Ready"/> has been persisted and its messages sent. Call this in the order that the <see cref="Ready"/>
+    /// batches were taken.
     /// </summary>
     /// <param name="ready">The result of <see cref="TakeReady"/>.</param>
     public void Persisted(in Ready ready)
@@ -282,9 +281,11 @@ public sealed class RawNode
         }
     }
 
-    /// <summary>Reports that the entries up to an index are applied.</summary>
-    /// <param name="index">The last applied entry.</param>
-    /// <exception cref="RaftStateException">The program did not get this entry, or it reported a later one before.</exception>
+    /// <summary>Reports that all entries up to the given index have been applied.</summary>
+    /// <param name="index">The index of the last applied entry.</param>
+    /// <exception cref="RaftStateException">
+    /// The entry has not been handed to the application, or a later one was already reported.
+    /// </exception>
     public void Applied(ulong index)
     {
         _machine.Log.AppliedTo(index);
@@ -292,8 +293,8 @@ public sealed class RawNode
     }
 
     /// <summary>
-    /// Reports that all work of a <see cref="Ready"/> is done. It combines <see cref="Persisted"/> and <see cref="Applied"/>, for programs
-    /// that do one step after the other.
+    /// Reports that a <see cref="Ready"/> has been fully processed. Combines <see cref="Persisted"/> and <see cref="Applied"/> for
+    /// applications that perform these steps sequentially.
     /// </summary>
     /// <param name="ready">The result of <see cref="TakeReady"/>.</param>
     public void Advance(in Ready ready)
@@ -307,12 +308,13 @@ public sealed class RawNode
     }
 
     /// <summary>
-    /// Reports that the program has a new durable snapshot of its state. Entries that are no longer needed are removed from memory.
+    /// Reports that the application has persisted a new snapshot, and releases entries that are no longer needed from memory.
     /// </summary>
-    /// <param name="snapshot">The description of the snapshot. It must not contain entries that are not applied.</param>
-    /// <param name="keepFrom">The first entry to keep for members that are slightly behind; at most the entry after the snapshot.</param>
-    /// <exception cref="ArgumentException">The snapshot contains entries that are not applied, or it is older than the latest one. Nothing
-    /// changed.</exception>
+    /// <param name="snapshot">The snapshot metadata. It must cover only applied entries.</param>
+    /// <param name="keepFrom">The first index to retain for lagging members, capped at the snapshot index plus one.</param>
+    /// <exception cref="ArgumentException">
+    /// The snapshot covers unapplied entries or is older than the latest one. The log is unchanged.
+    /// </exception>
     public void Compact(SnapshotMetadata snapshot, ulong keepFrom)
     {
         ArgumentNullException.ThrowIfNull(snapshot);
@@ -330,7 +332,7 @@ public sealed class RawNode
         _machine.SnapshotRequired = false;
     }
 
-    /// <summary>Returns whether a committed membership change is not applied yet. Until then, this member cannot start an election.</summary>
+    /// <summary>Gets whether a committed membership change has yet to be applied, which prevents this member from campaigning.</summary>
     internal bool HasUnappliedConfChange => _machine.HasUnappliedConfChange();
 
     /// <summary>Gets whether this member has voted in an election whose winner it does not know.</summary>
@@ -339,16 +341,16 @@ public sealed class RawNode
     /// <inheritdoc cref="RaftMachine.SetRepairId"/>
     internal void SetRepairId(ulong id) => _machine.SetRepairId(id);
 
-    /// <summary>Requests all other voters to flush their disks.</summary>
+    /// <summary>Asks all other voters to flush their disks.</summary>
     internal void ProbeDisks() => _machine.ProbeDisks();
 
     /// <inheritdoc cref="RaftMachine.FindSuccessorWithFastDisk"/>
     internal ulong FindSuccessorWithFastDisk() => _machine.FindSuccessorWithFastDisk();
 
-    /// <summary>Gets the last entry of the latest snapshot.</summary>
+    /// <summary>Gets the last index covered by the latest snapshot.</summary>
     internal ulong SnapshotIndex => _machine.Log.Snapshot.Index;
 
-    /// <summary>Gets the first entry to keep, for members that are slightly behind.</summary>
+    /// <summary>Returns the first index to retain for lagging members.</summary>
     internal ulong KeepFrom(ulong last, long maxEntries, long maxBytes) => _machine.Log.KeepFrom(last, maxEntries, maxBytes);
 
     /// <inheritdoc cref="RaftMachine.KeepForFollowers"/>

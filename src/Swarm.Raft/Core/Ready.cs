@@ -2,51 +2,53 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// The work that a member requests. Do these three things in any order, or at the same time:
+/// A batch of work for the application. These steps can run in any order, or concurrently:
 /// <list type="bullet">
 /// <item>Send <see cref="Messages"/>.</item>
-/// <item>Write <see cref="Snapshot"/>, <see cref="Entries"/> and <see cref="HardState"/>, in this order. When everything is durable, send
+/// <item>Write <see cref="Snapshot"/>, <see cref="Entries"/> and <see cref="HardState"/>, in that order. Once they are durable, send
 /// <see cref="MessagesAfterPersist"/> and call <see cref="RawNode.Persisted"/>.</item>
-/// <item>Apply <see cref="Committed"/>. Then call <see cref="RawNode.Applied"/>.</item>
+/// <item>Apply <see cref="Committed"/>, then call <see cref="RawNode.Applied"/>.</item>
 /// </list>
-/// Several <see cref="Ready"/>s can be in progress. They must become durable in the order in which they were taken. After
-/// <see cref="RawNode.Persisted"/>, the member reuses the memory of both lists of messages. The memory of entries never changes.
+/// Several <see cref="Ready"/> batches can be in flight, but they must be persisted in the order they were taken. Both message buffers are
+/// reused after <see cref="RawNode.Persisted"/>; entry buffers are never modified.
 /// </summary>
 public readonly struct Ready
 {
-    /// <summary>Gets the leader and the role of this member, if one of them changed.</summary>
+    /// <summary>Gets the current leader and this member's role, or null if neither has changed.</summary>
     public SoftState? SoftState { get; init; }
 
-    /// <summary>Gets the state to keep after a crash, if it changed.</summary>
+    /// <summary>Gets the state to persist, if it has changed.</summary>
     public HardState? HardState { get; init; }
 
-    /// <summary>Gets the entries to write. They replace all written entries with the same or a higher index.</summary>
+    /// <summary>Gets the entries to persist. They replace any stored entries at the same or a higher index.</summary>
     public ReadOnlyMemory<LogEntry> Entries { get; init; }
 
-    /// <summary>Gets a snapshot from the leader that replaces the complete state of the program; null for none.</summary>
+    /// <summary>Gets a snapshot from the leader that replaces the entire application state, or null if there is none.</summary>
     public SnapshotMetadata? Snapshot { get; init; }
 
     /// <summary>
-    /// Gets the entries to apply, in order. Call <see cref="RawNode.ApplyConfChange(in LogEntry)"/> for each membership change, in its
-    /// place in this order. You get no more entries until you report that these are applied.
+    /// Gets the entries to apply, in order. Call <see cref="RawNode.ApplyConfChange(in LogEntry)"/> for each membership change as you reach
+    /// it. No further entries are delivered until you report these as applied.
     /// </summary>
     public ReadOnlyMemory<LogEntry> Committed { get; init; }
 
-    /// <summary>Gets the messages to send immediately. A leader can send entries while its own disk writes them (thesis §10.2.1).</summary>
+    /// <summary>
+    /// Gets the messages to send immediately. A leader can replicate entries while writing them to disk (thesis §10.2.1).
+    /// </summary>
     public ReadOnlyMemory<RaftMessage> Messages { get; init; }
 
-    /// <summary>Gets the messages that depend on the data to write. Send them only when this data is durable.</summary>
+    /// <summary>Gets the messages that must not be sent until this batch is durable.</summary>
     public ReadOnlyMemory<RaftMessage> MessagesAfterPersist { get; init; }
 
     /// <summary>Gets the confirmed reads.</summary>
     public IReadOnlyList<ReadState> ReadStates { get; init; }
 
     /// <summary>
-    /// Gets whether the data must be durable before the next step. If false, at most the commit index changed, and a crash may lose the new
-    /// value. If the new commit index includes a membership change, this property is true.
+    /// Gets whether the batch must be flushed to disk before proceeding. If false, at most the commit index has changed, which is safe to
+    /// lose in a crash. Committing a membership change always requires a flush.
     /// </summary>
     public bool MustSync { get; init; }
 
-    /// <summary>The term in which this member votes for itself when this data is durable; 0 for none.</summary>
+    /// <summary>The term in which this member's vote for itself counts once this batch is durable, or 0 if none.</summary>
     internal ulong VoteForSelf { get; init; }
 }

@@ -2,21 +2,20 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// A random generator with a seed, for election timeouts: splitmix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators",
-/// 2014).
+/// A seeded splitmix64 generator for election timeouts (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014).
 /// </summary>
 internal sealed class SplitMix(ulong seed)
 {
     private ulong _state = seed;
 
-    /// <summary>Returns a number from 0 to bound − 1. The result has a small bias, which does not matter for small bounds.</summary>
+    /// <summary>Returns a number in [0, bound). The modulo bias is negligible for small bounds.</summary>
     internal int Next(int bound) => (int)(NextUInt64() % (ulong)bound);
 
     internal ulong NextUInt64() => Mix(_state += 0x9e3779b97f4a7c15);
 
     /// <summary>
-    /// Mixes all bits of a number. Generators with similar seeds return the same sequence, only shifted. So seeds must be mixed first.
-    /// Otherwise several members could draw the same timeouts forever.
+    /// Scrambles the bits of a number. Mix seeds before use: related seeds can yield shifted copies of one sequence, so members could keep
+    /// drawing the same timeouts.
     /// </summary>
     internal static ulong Mix(ulong z)
     {

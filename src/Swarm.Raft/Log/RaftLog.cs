@@ -2,9 +2,9 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// The log of one member from its oldest kept entry on. Its positions have this order: <c>applied ≤ applying ≤ committed ≤ last</c> and
-/// <c>stable ≤ writing ≤ last</c>. The entries are in one array. Callers get slices of this array, so its used part is never overwritten.
-/// Truncation first copies the remaining entries to a new array. So messages in flight keep their entries.
+/// The retained part of a member's log. Invariants: <c>applied ≤ applying ≤ committed ≤ last</c> and <c>stable ≤ writing ≤ last</c>.
+/// Callers and in-flight messages hold slices of the backing array, so entries are never overwritten; truncation copies to a new array
+/// instead.
 /// </summary>
 internal sealed class RaftLog
 {
@@ -41,32 +41,31 @@ internal sealed class RaftLog
 
     internal ulong Committed { get; private set; }
 
-    /// <summary>The last entry that was passed to the program to be applied.</summary>
+    /// <summary>The last index handed to the application to apply.</summary>
     internal ulong Applying { get; private set; }
 
     internal ulong Applied { get; private set; }
 
-    /// <summary>The last entry that was passed to the program to be written.</summary>
+    /// <summary>The last index handed to the application to persist.</summary>
     internal ulong Writing { get; private set; }
 
-    /// <summary>The last entry that is known to be durable on this member.</summary>
+    /// <summary>The last index known to be durable on this member.</summary>
     internal ulong Stable { get; private set; }
 
-    /// <summary>The latest snapshot. The leader sends it to members that need entries that the log no longer has.</summary>
+    /// <summary>The latest snapshot, which the leader sends to members that need compacted entries.</summary>
     internal SnapshotMetadata Snapshot { get; private set; }
 
-    /// <summary>A snapshot from the leader that is not installed yet.</summary>
+    /// <summary>A snapshot from the leader that is waiting to be installed.</summary>
     internal SnapshotMetadata? Pending { get; private set; }
 
     internal bool IsPendingTaken { get; private set; }
 
-    /// <summary>
-    /// The last entry of a snapshot from the leader. Reports about entries up to this index are ignored, because the snapshot replaced
-    /// them.
-    /// </summary>
+    /// <summary>The index of the last snapshot received from the leader. Reports about the entries it replaced are ignored.</summary>
     internal ulong RestoredTo { get; private set; }
 
-    /// <summary>Gets the term of an entry, or of the entry before the first one. Returns false if the log does not contain it.</summary>
+    /// <summary>
+    /// Gets the term at an index, which may be the one just before the first entry. Returns false if the index is out of range.
+    /// </summary>
     internal bool TryTerm(ulong index, out ulong term)
     {
         if (index == _baseIndex)
@@ -83,8 +82,8 @@ internal sealed class RaftLog
     internal bool Matches(ulong index, ulong term) => TryTerm(index, out ulong ours) && ours == term;
 
     /// <summary>
-    /// Gets the entries from <paramref name="from"/> up to, but not including, <paramref name="to"/>. The size is limited, but the result
-    /// contains at least one entry.
+    /// Gets the entries from <paramref name="from"/> (inclusive) to <paramref name="to"/> (exclusive), up to a size limit. The first entry
+    /// is included even if it exceeds the limit.
     /// </summary>
     internal ReadOnlyMemory<LogEntry> Slice(ulong from, ulong to, long maxBytes)
     {
@@ -109,7 +108,7 @@ internal sealed class RaftLog
         return _entries.AsMemory(start, length);
     }
 
-    /// <summary>Appends one entry that this leader created.</summary>
+    /// <summary>Appends an entry created by this leader.</summary>
     internal void Append(in LogEntry entry)
     {
         Reserve(1);
@@ -117,8 +116,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Appends entries from the leader, if the log contains the entry before them (paper §5.3, figure 2: AppendEntries 2–4). Entries that
-    /// the log already has stay, because later entries may follow them. The first different entry and all entries after it are replaced.
+    /// Appends entries from the leader if the preceding entry matches (paper §5.3, figure 2: AppendEntries 2–4). Truncates only from the
+    /// first conflict, so that a duplicate message cannot discard later entries.
     /// </summary>
     /// <returns>False if the log does not contain (previousIndex, previousTerm).</returns>
     internal bool TryAppend(ulong previousIndex, ulong previousTerm, ReadOnlySpan<LogEntry> entries)
@@ -147,9 +146,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Finds the last position at or before an index where the term of this log is not higher than a given term. Between this position and
-    /// the index, the two logs cannot match (paper, end of §5.3). A term of 0 in the result means unknown, because the log no longer
-    /// contains the entry.
+    /// Finds the last entry at or before <c>index</c> whose term is at most <c>term</c>. The two logs cannot match at the skipped entries
+    /// (paper, end of §5.3). Returns term 0 if the entry is no longer in the log.
     /// </summary>
     internal (ulong Index, ulong Term) LastAtOrBelow(ulong index, ulong term)
     {
@@ -169,7 +167,7 @@ internal sealed class RaftLog
         return (0, 0);
     }
 
-    /// <summary>Returns true if the log of a candidate is at least as up to date as this one (paper §5.4.1).</summary>
+    /// <summary>Returns whether a candidate's log is at least as up to date as this one (paper §5.4.1).</summary>
     internal bool IsUpToDate(ulong lastTerm, ulong lastIndex) => lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
 
     internal void CommitTo(ulong index)
@@ -188,27 +186,25 @@ internal sealed class RaftLog
         Committed = Math.Max(Committed, index);
     }
 
-    /// <summary>Checks an entry of the leader. Each leader has all committed entries, unless a quorum has forgotten them.</summary>
-    /// <exception cref="RaftStateException">Another entry is committed here at this index.</exception>
+    /// <summary>Verifies that an entry from the leader agrees with the committed log, as it must unless a quorum has lost data.</summary>
+    /// <exception cref="RaftStateException">A different entry is committed locally at this index.</exception>
     internal void RequireCommitted(ulong index, ulong term)
     {
-        // Of the entries that the log no longer has, only the highest term is known.
+        // For compacted entries, only an upper bound on the term is known.
         if (index <= Committed && (TryTerm(index, out ulong ours) ? term != ours : term > _baseTerm))
         {
             throw CreateContradiction(index);
         }
     }
 
-    /// <summary>Gets the entries that were not passed to the program to be written yet.</summary>
+    /// <summary>Gets the entries not yet handed to the application to persist.</summary>
     internal ReadOnlyMemory<LogEntry> Unwritten() => Slice(Writing + 1, LastIndex + 1, long.MaxValue);
 
     internal void MarkWriting() => Writing = LastIndex;
 
     internal void MarkPendingTaken() => IsPendingTaken = true;
 
-    /// <summary>
-    /// Notes that the entries up to an index are durable. Has no effect if the last of them was truncated in the meantime.
-    /// </summary>
+    /// <summary>Marks the log as durable up to the given entry, unless that entry has since been truncated.</summary>
     internal void StableTo(ulong index, ulong term)
     {
         if (index > Stable && index <= Writing && Matches(index, term))
@@ -218,8 +214,8 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Gets the committed entries to apply next. They must be durable on this member: after a crash, it must be able to rebuild every state
-    /// that it showed to others.
+    /// Gets the next committed entries to apply. Only locally durable entries qualify, so that any state this member exposes can be rebuilt
+    /// after a crash.
     /// </summary>
     internal ReadOnlyMemory<LogEntry> Unapplied(long maxBytes) =>
         Pending is null ? Slice(Applying + 1, Math.Min(Committed, Stable) + 1, maxBytes) : default;
@@ -232,7 +228,7 @@ internal sealed class RaftLog
     {
         if (index <= RestoredTo)
         {
-            // A snapshot from the leader replaced this entry after it was passed to the program.
+            // A snapshot from the leader replaced this entry after it was handed to the application.
             return;
         }
 
@@ -247,9 +243,7 @@ internal sealed class RaftLog
         Applied = index;
     }
 
-    /// <summary>
-    /// Replaces the complete log by a snapshot (paper §7). The installation is in progress until <see cref="Installed"/>.
-    /// </summary>
+    /// <summary>Replaces the entire log with a snapshot (paper §7), which stays pending until <see cref="Installed"/> is called.</summary>
     internal void Restore(SnapshotMetadata snapshot)
     {
         _entries = [];
@@ -274,7 +268,7 @@ internal sealed class RaftLog
         Applied = Math.Max(Applied, snapshot.Index);
     }
 
-    /// <summary>Notes a new snapshot of this member's own state, and removes the entries before <paramref name="keepFrom"/>.</summary>
+    /// <summary>Records a new local snapshot and discards the entries before <paramref name="keepFrom"/>.</summary>
     internal void Compact(SnapshotMetadata snapshot, ulong keepFrom)
     {
         Snapshot = snapshot;
@@ -291,7 +285,7 @@ internal sealed class RaftLog
         _baseIndex = newBase;
         _baseTerm = term;
 
-        // The array still contains the removed entries. Replace it when more than half of it is unused.
+        // The array still references the discarded entries, so reallocate once they outnumber the live ones.
         if (_start > _count)
         {
             Reallocate(_count);
@@ -299,7 +293,7 @@ internal sealed class RaftLog
     }
 
     /// <summary>
-    /// Gets the first entry to keep, so that the entries up to <paramref name="last"/> are within a maximum number and size.
+    /// Returns the first index to retain so that the entries through <paramref name="last"/> fit within the count and size limits.
     /// </summary>
     internal ulong KeepFrom(ulong last, long maxEntries, long maxBytes)
     {

@@ -2,8 +2,8 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Encodes and decodes membership changes in protobuf format: ConfChange { 1 id, 2 type, 3 node_id, 4 context }, ConfChangeV2 { 1
-/// transition, 2 changes { 1 type, 2 node_id }, 3 context }. It does not use a protobuf library, so the package needs no other package.
+/// Encodes and decodes membership changes as protobuf: ConfChange { 1 id, 2 type, 3 node_id, 4 context }, ConfChangeV2 { 1 transition, 2
+/// changes { 1 type, 2 node_id }, 3 context }. Hand-written to keep the package free of dependencies.
 /// </summary>
 internal static class ConfChangeCodec
 {

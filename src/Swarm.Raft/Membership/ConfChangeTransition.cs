@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>The way in which a <see cref="ConfChangeV2"/> takes effect. The numbers are the same as in <c>raftpb</c>.</summary>
+/// <summary>Specifies how a <see cref="ConfChangeV2"/> takes effect. The values match <c>raftpb</c>.</summary>
 public enum ConfChangeTransition : byte
 {
-    /// <summary>One step if at most one voter changes. Otherwise a joint configuration, which the leader leaves automatically.</summary>
+    /// <summary>
+    /// Applies a single change directly. Multiple changes use a joint configuration, which the leader leaves automatically.
+    /// </summary>
     Auto = 0,
 
-    /// <summary>Always a joint configuration, which the leader leaves automatically.</summary>
+    /// <summary>Always uses a joint configuration, which the leader leaves automatically.</summary>
     JointImplicit = 1,
 
-    /// <summary>A joint configuration. The program leaves it with the proposal <see cref="ConfChangeV2.Leave"/>.</summary>
+    /// <summary>Uses a joint configuration, which the application leaves by proposing <see cref="ConfChangeV2.Leave"/>.</summary>
     JointExplicit = 2,
 }

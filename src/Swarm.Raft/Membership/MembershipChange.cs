@@ -2,14 +2,13 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Calculates the configuration after a change. The result is the same on every member. One voter can change in a simple step, because then
-/// the majorities before and after the change overlap (thesis §4.1). Larger changes use a joint configuration (paper §6, thesis §4.3).
+/// Deterministically computes the configuration that results from a change. A single voter can be added or removed directly, because the
+/// old and new majorities overlap (thesis §4.1). Larger changes use a joint configuration (paper §6, thesis §4.3).
 /// </summary>
 internal static class MembershipChange
 {
     /// <summary>Calculates the configuration after a change.</summary>
-    /// <exception cref="InvalidOperationException">The change is not possible from this configuration. The message contains the
-    /// reason.</exception>
+    /// <exception cref="InvalidOperationException">The change is invalid for this configuration.</exception>
     internal static ConfState Apply(ConfState before, ConfChangeV2 change)
     {
         if (change.IsLeave)
@@ -47,8 +46,8 @@ internal static class MembershipChange
     }
 
     /// <summary>
-    /// Does the same as <see cref="Apply"/>, but returns false and the old configuration if the change is impossible. A committed change
-    /// that is impossible has no effect.
+    /// Like <see cref="Apply"/>, but returns false and keeps the old configuration if the change is invalid. Such a change is a no-op even
+    /// when committed.
     /// </summary>
     internal static bool TryApply(ConfState before, ConfChangeV2 change, out ConfState after)
     {
@@ -111,8 +110,8 @@ internal static class MembershipChange
                 case ConfChangeType.AddLearnerNode:
                     Remove(id);
 
-                    // This outgoing voter can still vote, so it becomes a learner only when the joint configuration ends. Otherwise it
-                    // would be counted twice.
+                    // An outgoing voter keeps its vote until the group leaves the joint configuration. Defer its demotion, or it would
+                    // count as both voter and learner.
                     (outgoing.Contains(id) ? _learnersNext : _learners).Add(id);
                     break;
                 case ConfChangeType.RemoveNode:

@@ -4,12 +4,12 @@ using System.ComponentModel;
 namespace Swarm.Raft;
 
 /// <summary>
-/// The members of a group after a log entry. Immutable. The configuration is joint while <see cref="VotersOutgoing"/> is not empty. Then
-/// each decision needs a majority of both halves (paper §6). Each list is sorted and contains no duplicates.
+/// The immutable membership of a group as of a log entry. If <see cref="VotersOutgoing"/> is not empty, the configuration is joint and
+/// decisions need a majority in both halves (paper §6). All lists are sorted and free of duplicates.
 /// </summary>
 public sealed class ConfState : IEquatable<ConfState>
 {
-    /// <summary>The configuration without members.</summary>
+    /// <summary>A configuration with no members.</summary>
     public static readonly ConfState Empty = new([]);
 
     private readonly ulong[] _voters;
@@ -19,9 +19,9 @@ public sealed class ConfState : IEquatable<ConfState>
 
     /// <summary>Creates a configuration.</summary>
     /// <param name="voters">The ids of the members that can vote. 0 is not a valid id.</param>
-    /// <param name="learners">The ids of the members that receive the log but cannot vote. Null: none.</param>
-    /// <param name="votersOutgoing">The voters of the other half of a joint configuration. Null: not joint.</param>
-    /// <param name="learnersNext">The outgoing voters that become learners when the joint configuration ends. Null: none.</param>
+    /// <param name="learners">The ids of the members that receive the log but cannot vote, if any.</param>
+    /// <param name="votersOutgoing">The outgoing voters, or null if the configuration is not joint.</param>
+    /// <param name="learnersNext">The outgoing voters, if any, that become learners on leaving the joint configuration.</param>
     /// <param name="autoLeave">True if the leader leaves the joint configuration automatically, as soon as possible.</param>
     public ConfState(
         IEnumerable<ulong> voters,
@@ -47,16 +47,16 @@ public sealed class ConfState : IEquatable<ConfState>
         AutoLeave = autoLeave;
     }
 
-    /// <summary>Gets the voters. In a joint configuration, they are the incoming half.</summary>
+    /// <summary>Gets the voters, or the incoming voters in a joint configuration.</summary>
     public IReadOnlyList<ulong> Voters => _voters;
 
     /// <summary>Gets the members that receive the log but cannot vote.</summary>
     public IReadOnlyList<ulong> Learners => _learners;
 
-    /// <summary>Gets the outgoing half of a joint configuration; empty if the configuration is not joint.</summary>
+    /// <summary>Gets the outgoing voters, or an empty list if the configuration is not joint.</summary>
     public IReadOnlyList<ulong> VotersOutgoing => _votersOutgoing;
 
-    /// <summary>Gets the outgoing voters that become learners when the joint configuration ends.</summary>
+    /// <summary>Gets the outgoing voters that become learners on leaving the joint configuration.</summary>
     public IReadOnlyList<ulong> LearnersNext => _learnersNext;
 
     /// <summary>Gets whether the leader leaves the joint configuration automatically.</summary>
@@ -69,18 +69,18 @@ public sealed class ConfState : IEquatable<ConfState>
 
     internal ReadOnlySpan<ulong> Outgoing => _votersOutgoing;
 
-    /// <summary>Creates a configuration without copies. The caller has checked that each list is sorted, without 0 and duplicates.</summary>
+    /// <summary>Creates a configuration without copying the arrays. Each must be sorted and contain no zeros or duplicates.</summary>
     internal static ConfState FromSorted(ulong[] voters, ulong[] learners, ulong[] votersOutgoing, ulong[] learnersNext, bool autoLeave) =>
         new(voters, learners, votersOutgoing, learnersNext, autoLeave);
 
-    /// <summary>Gets all members, sorted: the voters of both halves and the learners.</summary>
+    /// <summary>Returns the sorted ids of all incoming voters, outgoing voters and learners.</summary>
     internal ulong[] AllIds() => [.. _voters.Concat(_votersOutgoing).Concat(_learners).Concat(_learnersNext).Distinct().Order()];
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsVoter(ulong id) => Contains(_voters, id) || Contains(_votersOutgoing, id);
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsLearner(ulong id) => Contains(_learners, id);
 

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>An entry of the replicated log. Immutable. Do not change its data after the entry was proposed.</summary>
+/// <summary>An immutable entry in the replicated log. Do not modify its data after proposing it.</summary>
 public readonly struct LogEntry
 {
     /// <summary>Creates an entry.</summary>
-    /// <param name="term">The term of the leader that created the entry; at least 1 in a log.</param>
-    /// <param name="index">The position in the log. The first position is 1.</param>
-    /// <param name="data">The content. It is not copied.</param>
-    /// <param name="type">The content type.</param>
+    /// <param name="term">The term in which the entry was created. Terms start at 1.</param>
+    /// <param name="index">The one-based position in the log.</param>
+    /// <param name="data">The payload, which is not copied.</param>
+    /// <param name="type">The entry type.</param>
     public LogEntry(ulong term, ulong index, ReadOnlyMemory<byte> data, EntryType type = EntryType.Normal)
     {
         Data = data;
@@ -17,21 +17,19 @@ public readonly struct LogEntry
         Type = type;
     }
 
-    /// <summary>Gets the content: up to <see cref="RaftOptions.MaxUncommittedBytes"/> bytes. It can be empty.</summary>
+    /// <summary>Gets the payload, which may be empty. It counts toward <see cref="RaftOptions.MaxUncommittedBytes"/>.</summary>
     public ReadOnlyMemory<byte> Data { get; }
 
     /// <summary>Gets the term of the leader that created the entry.</summary>
     public ulong Term { get; }
 
-    /// <summary>Gets the position in the log. The first position is 1.</summary>
+    /// <summary>Gets the one-based position in the log.</summary>
     public ulong Index { get; }
 
-    /// <summary>Gets the content type.</summary>
+    /// <summary>Gets the entry type.</summary>
     public EntryType Type { get; }
 
-    /// <summary>
-    /// Gets the maximum number of bytes that the entry uses in a message: its data and the fields before it. Size limits use this value.
-    /// </summary>
+    /// <summary>Gets an upper bound on the entry's encoded size in bytes, including its header. Used to enforce size limits.</summary>
     internal long Size => Data.Length + Overhead;
 
     // Field tags, two varints of up to ten bytes, the type and the length.

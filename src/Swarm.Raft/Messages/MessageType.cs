@@ -2,9 +2,8 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// The types of messages between members. Names and numbers are the same as in etcd's <c>raftpb</c>, so members with etcd's library can be
-/// in the same group. There, some types are only for a node itself, for example a tick or a report of the transport. Here, these are
-/// methods of <see cref="RawNode"/>, and <see cref="RawNode.Step"/> rejects their numbers.
+/// The types of messages exchanged between members. Names and values match etcd's <c>raftpb</c> for interoperability. Its node-local types,
+/// such as ticks and transport reports, are <see cref="RawNode"/> methods instead, and <see cref="RawNode.Step"/> rejects their values.
 /// </summary>
 public enum MessageType : byte
 {
@@ -23,9 +22,7 @@ public enum MessageType : byte
     /// <summary>The response to MsgVote.</summary>
     MsgVoteResp = 6,
 
-    /// <summary>
-    /// A snapshot from the leader, because its log no longer has the entries that the follower needs (InstallSnapshot, §7).
-    /// </summary>
+    /// <summary>A snapshot, sent when the leader has compacted entries that the follower needs (InstallSnapshot, §7).</summary>
     MsgSnap = 7,
 
     /// <summary>A heartbeat from the leader.</summary>
@@ -34,10 +31,10 @@ public enum MessageType : byte
     /// <summary>The response to MsgHeartbeat.</summary>
     MsgHeartbeatResp = 9,
 
-    /// <summary>A follower forwards a request to transfer the leadership to the member in <see cref="RaftMessage.From"/>.</summary>
+    /// <summary>A forwarded request to transfer leadership to the member in <see cref="RaftMessage.From"/>.</summary>
     MsgTransferLeader = 13,
 
-    /// <summary>The leader requests that its chosen successor starts an election immediately (thesis §3.10).</summary>
+    /// <summary>Tells the leader's chosen successor to start an election immediately (thesis §3.10).</summary>
     MsgTimeoutNow = 14,
 
     /// <summary>A follower requests an index at which reads are linearizable (thesis §6.4).</summary>
@@ -46,7 +43,7 @@ public enum MessageType : byte
     /// <summary>The response to MsgReadIndex.</summary>
     MsgReadIndexResp = 16,
 
-    /// <summary>A member asks whether it could win an election, before it disturbs the group (thesis §9.6).</summary>
+    /// <summary>A member asks whether it could win an election, without disrupting the group (thesis §9.6).</summary>
     MsgPreVote = 17,
 
     /// <summary>The response to MsgPreVote.</summary>

@@ -5,8 +5,8 @@ using System.Text;
 namespace Swarm.Raft;
 
 /// <summary>
-/// A message between members. The meaning of the fields depends on <see cref="Type"/>, exactly as in etcd's <c>raftpb.Message</c>. You can
-/// keep, copy and send messages from any thread. The memory that they refer to never changes.
+/// A message between members. As in etcd's <c>raftpb.Message</c>, the meaning of each field depends on <see cref="Type"/>. Messages and the
+/// memory they reference are immutable, so you can retain them and use them on any thread.
 /// </summary>
 public readonly struct RaftMessage
 {
@@ -19,45 +19,40 @@ public readonly struct RaftMessage
     /// <summary>Gets the id of the sender.</summary>
     public ulong From { get; init; }
 
-    /// <summary>
-    /// Gets the term of the sender. Forwarded proposals and reads belong to no term and have 0. A pre-vote contains the next term.
-    /// </summary>
+    /// <summary>Gets the sender's term. This is 0 for forwarded proposals and reads, and the next term for a pre-vote.</summary>
     public ulong Term { get; init; }
 
     /// <summary>
-    /// Gets a term. MsgApp: the term of the entry before the first entry. MsgVote: the term of the candidate's last entry. A MsgAppResp
-    /// with <see cref="Reject"/>: the logs may match at or below this term. A rejected vote: the term of the entry in <see cref="Commit"/>.
+    /// Gets the term of the entry at <c>Index</c> for MsgApp and MsgVote, or at <see cref="Commit"/> for a vote response. For a MsgAppResp
+    /// with <see cref="Reject"/> set, it is the highest term at which the logs may match.
     /// </summary>
     public ulong LogTerm { get; init; }
 
     /// <summary>
-    /// Gets an index. MsgApp: the entry before the first entry. MsgAppResp: the last matching entry, or the rejected index. MsgVote: the
-    /// last entry.
+    /// Gets the index that precedes the entries (MsgApp), the last matching or rejected index (MsgAppResp), or the candidate's last index
+    /// (MsgVote).
     /// </summary>
     public ulong Index { get; init; }
 
-    /// <summary>Gets the entries of MsgApp or MsgProp, in order and without gaps. The list can be empty.</summary>
+    /// <summary>Gets the consecutive entries carried by MsgApp or MsgProp, if any.</summary>
     public ReadOnlyMemory<LogEntry> Entries { get; init; }
 
-    /// <summary>
-    /// Gets the last entry that the sender knows to be committed. Rejected votes also contain this value. Members with etcd's library
-    /// neither write nor read it there.
-    /// </summary>
+    /// <summary>Gets the sender's commit index. Vote responses also carry it, an extension that etcd ignores.</summary>
     public ulong Commit { get; init; }
 
-    /// <summary>Gets the description of the snapshot, for MsgSnap. The transport sends the content separately, as a stream.</summary>
+    /// <summary>Gets the snapshot metadata for MsgSnap. The transport streams the content separately.</summary>
     public SnapshotMetadata? Snapshot { get; init; }
 
     /// <summary>Gets whether the response is a rejection.</summary>
     public bool Reject { get; init; }
 
-    /// <summary>Gets the index that the leader can try next. Only in a MsgAppResp with <see cref="Reject"/>.</summary>
+    /// <summary>
+    /// Gets the index that the leader should try next, for a MsgAppResp with <see cref="Reject"/> set. Heartbeats reuse this field for disk
+    /// probes.
+    /// </summary>
     public ulong RejectHint { get; init; }
 
-    /// <summary>
-    /// Gets data that the response returns unchanged. For a heartbeat, it is the number of the round to confirm. For a read, it is the data
-    /// of the reader. For a vote, it contains the reason of the election.
-    /// </summary>
+    /// <summary>Gets additional data: the round number to echo for a heartbeat, or the reason for the election in a vote request.</summary>
     public ReadOnlyMemory<byte> Context { get; init; }
 
     /// <inheritdoc/>

@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Describes a snapshot. Immutable. The content of the snapshot belongs to the program. The core never uses it.</summary>
+/// <summary>Immutable metadata for a snapshot. The content is owned by the application and is opaque to the Raft core.</summary>
 public sealed class SnapshotMetadata
 {
-    /// <summary>The snapshot without entries: the state before the first entry.</summary>
+    /// <summary>The empty snapshot, which represents the state before the first entry.</summary>
     public static readonly SnapshotMetadata None = new(0, 0, ConfState.Empty);
 
-    /// <summary>Creates a description.</summary>
-    /// <param name="index">The last entry that the snapshot contains.</param>
+    /// <summary>Creates snapshot metadata.</summary>
+    /// <param name="index">The index of the last entry covered by the snapshot.</param>
     /// <param name="term">The term of that entry.</param>
-    /// <param name="configuration">The members after that entry.</param>
+    /// <param name="configuration">The membership as of that entry.</param>
     public SnapshotMetadata(ulong index, ulong term, ConfState configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
@@ -19,13 +19,13 @@ public sealed class SnapshotMetadata
         Configuration = configuration;
     }
 
-    /// <summary>Gets the last entry that the snapshot contains; 0 for none.</summary>
+    /// <summary>Gets the index of the last entry covered by the snapshot, or 0 if there is none.</summary>
     public ulong Index { get; }
 
-    /// <summary>Gets the term of that entry.</summary>
+    /// <summary>Gets the term of the last entry covered by the snapshot.</summary>
     public ulong Term { get; }
 
-    /// <summary>Gets the members after that entry.</summary>
+    /// <summary>Gets the membership at the time of the snapshot.</summary>
     public ConfState Configuration { get; }
 
     /// <inheritdoc/>

@@ -1,19 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>The proposals that are in the log of this member, and wait until their entries are applied. Only the apply queue uses this class.</summary>
+/// <summary>Tracks proposals that are in the local log and waiting to be applied. Used only on the apply queue.</summary>
 internal sealed class AppendedProposals(RaftNode node)
 {
     private readonly List<PendingProposal> _proposed = [];
 
-    // The proposals before this position have their results.
+    // Proposals before this position have completed.
     private int _first;
 
-    /// <summary>Adds proposals in the order of their indexes.</summary>
+    /// <summary>Adds proposals, which must be in index order.</summary>
     internal void Add(List<PendingProposal> proposed)
     {
-        // Another leader truncated the old entries at these positions. A member that still has them can win an election and commit them. An
-        // old entry is lost for certain only when another entry is committed at its position (paper §5.4.2, figure 8).
+        // Another leader truncated the old entries at these indexes, but a member that still has them could be elected and commit them.
+        // Their outcome is unknown until something commits at those indexes (paper §5.4.2, figure 8).
         int end = _proposed.Count;
         while (end > _first && _proposed[end - 1].Index >= proposed[0].Index)
         {
@@ -43,7 +43,7 @@ internal sealed class AppendedProposals(RaftNode node)
             }
             else
             {
-                // The entry of another leader has this position.
+                // Another leader's entry was committed at this index.
                 node.Inbox.Reject(proposal, RaftErrorCode.NotLeader);
             }
         }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Raft;
 
-/// <summary>Updates the state of the program, completes the proposals and reads that depend on it, and notifies the observer.</summary>
+/// <summary>Updates the state machine, completes the proposals and reads waiting on it, and notifies the observer.</summary>
 internal sealed class ApplyQueue(
     RaftNode node,
     RawNode core,
@@ -131,7 +131,7 @@ internal sealed class ApplyQueue(
             object? result = machine.Apply(entry);
             if (entry.Type != EntryType.Normal)
             {
-                // The core calls the same function, for the configuration after this entry.
+                // The core uses the same function, so both arrive at the same configuration.
                 _ = MembershipChange.TryApply(_members, MembershipChange.Of(entry), out _members);
 
                 // The change must be in effect before it is reported: the caller may propose the next change immediately.
@@ -158,7 +158,7 @@ internal sealed class ApplyQueue(
 
     private void Restore(SnapshotMetadata snapshot)
     {
-        // The members must be known before the change is reported, as for a membership change.
+        // As with a membership change, publish the members before notifying the state machine.
         _members = snapshot.Configuration;
         using (
             Stream content = storage.OpenSnapshot(snapshot)
@@ -183,7 +183,7 @@ internal sealed class ApplyQueue(
     {
         if (entry.Term == _pendingLeadingTerm && _leadingTerm != _pendingLeadingTerm)
         {
-            // The first entry of this term is applied, and so are all entries that were committed before it (paper §8).
+            // This term's first entry has been applied, and with it everything committed earlier (paper §8).
             Volatile.Write(ref _leadingTerm, _pendingLeadingTerm);
             observer?.StartedLeading(entry.Term, entry.Index);
         }
@@ -234,7 +234,7 @@ internal sealed class ApplyQueue(
         node.Inbox.Reject(work.Reads ?? [], RaftErrorCode.Stopped);
     }
 
-    /// <summary>Completes the work that arrived after the queues were closed.</summary>
+    /// <summary>Rejects work that arrived after the queues were closed.</summary>
     internal void RejectRemaining()
     {
         ApplyWork[] left;
@@ -250,7 +250,7 @@ internal sealed class ApplyQueue(
         }
     }
 
-    /// <summary>Rejects all requests that wait here, after the member has stopped.</summary>
+    /// <summary>Rejects all pending requests once the member has stopped.</summary>
     internal void Stop()
     {
         if (_isStopped)
@@ -269,19 +269,19 @@ internal sealed class ApplyQueue(
         StopLeading();
         if (node.Inbox.Failure is { } reason)
         {
-            // This member receives no more messages, so its information about the leader will soon be wrong.
+            // This member no longer receives messages, so its view of the leader would go stale.
             observer?.LeaderChanged(0, node.Term);
             observer?.Failed(reason);
         }
     }
 }
 
-/// <summary>One item of work for the apply queue. Exactly one of its parts is set.</summary>
+/// <summary>A work item for the apply queue. Each instance describes exactly one operation.</summary>
 internal readonly struct ApplyWork
 {
     internal ReadOnlyMemory<LogEntry> Entries { get; init; }
 
-    /// <summary>A snapshot that replaces the state of the program.</summary>
+    /// <summary>A snapshot to restore the state machine from.</summary>
     internal SnapshotMetadata? Restore { get; init; }
 
     /// <summary>Proposals that were appended to the log. They complete when their entries are applied.</summary>
@@ -295,12 +295,12 @@ internal readonly struct ApplyWork
     /// <summary>The new leader and role, and their term.</summary>
     internal (SoftState State, ulong Term)? Leadership { get; init; }
 
-    /// <summary>Proposals of earlier terms that are still waiting must fail: this member may not learn their outcome soon.</summary>
+    /// <summary>Fails pending proposals from before this term, because this member may not learn their outcome soon.</summary>
     internal ulong FailBefore { get; init; }
 
     /// <summary>Requests a snapshot even if none is due.</summary>
     internal bool SnapshotNow { get; init; }
 
-    /// <summary>The snapshot in progress is complete.</summary>
+    /// <summary>Signals that the current snapshot has finished.</summary>
     internal bool SnapshotDone { get; init; }
 }

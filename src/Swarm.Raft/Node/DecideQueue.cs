@@ -5,8 +5,8 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Passes the inputs of the <see cref="RaftInbox"/> and the time to the core, and passes the outputs of the core to the other queues. Only this
-/// queue uses the core. Other threads reach the core with <see cref="RaftInbox.Call"/>.
+/// Feeds ticks and <see cref="RaftInbox"/> inputs to the core, and dispatches its output to the other queues. This queue owns the core;
+/// other threads must go through <see cref="RaftInbox.Call"/>.
 /// </summary>
 internal sealed class DecideQueue
 {
@@ -24,7 +24,7 @@ internal sealed class DecideQueue
     private ulong _committed;
     private volatile bool _isRepairing;
 
-    // The term in which the core leads; 0 if it does not lead.
+    // The term in which the core is leader, or 0 if it is not.
     private ulong _electedTerm;
     private ulong _lastLeadingTerm;
     private int _ticksSinceLeading = int.MaxValue;
@@ -43,8 +43,7 @@ internal sealed class DecideQueue
         _isRepairing = core.IsRepairing;
         TickInterval = node.Options.TickInterval;
 
-        // After a restart, this member can still receive responses to earlier reads. New ids prevent that such a response completes a new
-        // read.
+        // Randomize read ids, so that a response to a read from before a restart cannot complete a new one.
         ulong firstRead = new SplitMix(_options.Seed ^ (ulong)_time.GetUtcNow().Ticks ^ (core.Term << 48)).NextUInt64();
         _reads = new PendingReads(2 * _options.HeartbeatTicks, 2 * _options.ElectionTicks, firstRead, node.Inbox.Reject);
         core.SetRepairId(firstRead);
@@ -112,11 +111,11 @@ internal sealed class DecideQueue
         {
             _node.Stop(e);
 
-            // Requests that were not processed yet also need a result.
+            // Fail the unprocessed requests too.
             RejectInputs();
             if (e is not RaftStateException)
             {
-                // This is a bug, so a simulation must end.
+                // Any other exception is a bug, so rethrow to fail the simulation, if any.
                 throw;
             }
         }
@@ -136,8 +135,8 @@ internal sealed class DecideQueue
     {
         Contact?.BeginTurn(_core);
 
-        // A leader must check its clock before it responds: after a pause of the process, its lease has expired. A follower processes the
-        // messages of its leader first: they prove that the leader is alive.
+        // A leader ticks first, because its lease may have expired during a process pause. A follower handles messages first, because they
+        // may prove that the leader is alive.
         bool led = _core.Role == RaftRole.Leader;
         if (led)
         {
@@ -203,7 +202,7 @@ internal sealed class DecideQueue
         }
     }
 
-    // 0 means never. A leader without other members needs the time only for the timeouts of reads that wait for the apply queue.
+    // Returns 0 to stop the timer. A single-member leader needs ticks only to time out reads that are waiting on the apply queue.
     private int GetTicksPerWake()
     {
         if (!_core.LeadsAlone || _reads.HasRequested || _ticksSinceLeading < 2 * _options.ElectionTicks)
@@ -229,13 +228,13 @@ internal sealed class DecideQueue
         }
         catch (ArgumentException)
         {
-            // The message is from a member of another group, or from a faulty member. Treat it as lost.
+            // Drop messages from another group or a faulty member.
         }
     }
 
     /// <summary>
-    /// Passes the elapsed time to the core as ticks. A leader processes all missed ticks, because they limit its lease. Other members
-    /// process at most two: a long pause of this process says nothing about the leader.
+    /// Converts elapsed time into ticks. A leader catches up on missed ticks so that its lease expires on time. Other members process at
+    /// most two, because a local pause says nothing about the leader's health.
     /// </summary>
     private void Tick()
     {
@@ -362,7 +361,7 @@ internal sealed class DecideQueue
         _node.Applying.Post(new ApplyWork { Reads = reads, Index = index });
     }
 
-    // A member that has lost its leadership gets the read index from its successor.
+    // Check the role and term too, because a deposed leader can still get a read index from its successor.
     private bool TryCompleteLeadershipCheck(TaskCompletionSource read)
     {
         if (read is not LeadershipCheck check)

@@ -2,42 +2,38 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// The state of the program, built from the entries of the log. After the same entry, all members have the same state. So the behaviour of
-/// the state machine must depend only on the entries. A <see cref="RaftNode"/> calls it from its apply queue: one call at a time, in log
-/// order. If a call throws, the member stops.
+/// The application state, built by applying log entries. Implementations must be deterministic, so that all members reach the same state.
+/// <see cref="RaftNode"/> makes one call at a time, in log order, on its apply queue. If a call throws, the member stops.
 /// </summary>
 public interface IRaftStateMachine
 {
     /// <summary>
-    /// Applies one committed entry. Only entries of the type <see cref="EntryType.Normal"/> with data contain commands of your program. The
-    /// others must not change the state: a leader starts its term with an entry without data, and each membership change is an entry.
+    /// Applies a committed entry. Only non-empty <see cref="EntryType.Normal"/> entries contain application commands. Membership changes
+    /// and the empty entry at the start of each term must not modify the state.
     /// </summary>
     /// <remarks>
-    /// <see cref="RaftStateMachine"/> receives only the commands. With <c>Swarm.Raft.Hosting</c>, this is true for all state machines.
+    /// A <see cref="RaftStateMachine"/>, or any state machine hosted by <c>Swarm.Raft.Hosting</c>, receives only commands.
     /// </remarks>
-    /// <returns>The result for the caller who proposed the entry, if that caller waits on this member.</returns>
+    /// <returns>The result to return to the proposer, if it is waiting on this member.</returns>
     object? Apply(in LogEntry entry);
 
     /// <summary>
-    /// Reports that a membership change took effect. The next change can be proposed now. This method is called after <see cref="Apply"/>
-    /// of the same entry. After a restart, it is called again for each change that is applied again.
+    /// Called after <see cref="Apply"/> when a membership change has taken effect and the next one can be proposed. It is also called for
+    /// changes replayed after a restart.
     /// </summary>
-    /// <param name="members">The new members.</param>
+    /// <param name="members">The new membership.</param>
     void MembersChanged(in LogEntry entry, ConfState members);
 
     /// <summary>
-    /// Creates an unchanging copy of the state after the last applied entry. This call must be fast, because no entry is applied until it
-    /// returns. If the state is kept elsewhere, <paramref name="captured"/> can be called later and from any thread. No other snapshot is
-    /// requested before that.
+    /// Captures an immutable copy of the state as of the last applied entry. Return quickly, because no entries are applied in the
+    /// meantime. If the state is kept elsewhere, you can call <paramref name="captured"/> later, from any thread; no other snapshot is
+    /// requested until then.
     /// </summary>
-    /// <param name="captured">Call this once with the copy. The copy is written in another work queue and then disposed.</param>
+    /// <param name="captured">The callback to invoke once with the copy, which is then written on another work queue and disposed.</param>
     void Snapshot(Action<IRaftSnapshotSource> captured);
 
-    /// <summary>
-    /// Replaces the complete state by the content of a snapshot. Called at the start if there is a snapshot, and when the leader sends one.
-    /// </summary>
-    /// <param name="snapshot">The last entry and the members that the snapshot contains.</param>
-    /// <param name="content">The data that an <see cref="IRaftSnapshotSource"/> wrote. Reading checks the data and throws if it is
-    /// damaged.</param>
+    /// <summary>Replaces the entire state with a snapshot. Called at startup if a snapshot exists, and when the leader sends one.</summary>
+    /// <param name="snapshot">The snapshot metadata.</param>
+    /// <param name="content">The data written by an <see cref="IRaftSnapshotSource"/>. Reads throw if it is corrupt.</param>
     void Restore(SnapshotMetadata snapshot, Stream content);
 }

@@ -2,26 +2,28 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Sends messages to other members. There, the transport passes them to <see cref="RaftNode.Receive"/>. The decide queue and the write
-/// queue call this interface. Calls with messages of the same type for the same member never overlap. Calls must not block. If a message
-/// cannot be sent, drop it and call <see cref="RaftNode.ReportUnreachable"/>.
+/// Delivers messages to <see cref="RaftNode.Receive"/> on other members. Methods are called on the decide and write queues and must not
+/// block. Calls never overlap for the same message type and recipient. If a message cannot be sent, drop it and call
+/// <see cref="RaftNode.ReportUnreachable"/>.
 /// </summary>
 public interface IRaftTransport
 {
     /// <summary>
-    /// Sends messages. Each member must receive its messages in order. Entries can be kept after the call, but the span cannot.
+    /// Sends messages, preserving their order per recipient. You may retain the entries after the call, but not the span.
     /// </summary>
-    /// <param name="messages">Messages of any type except MsgSnap, for any members.</param>
+    /// <param name="messages">The messages, which may have different recipients and never include MsgSnap.</param>
     void Send(ReadOnlySpan<RaftMessage> messages);
 
     /// <summary>
-    /// Sends a snapshot: its message and its content. The receiver passes them to <see cref="RaftNode.BeginSnapshot"/>. Call
-    /// <see cref="RaftNode.ReportSnapshot"/> once when the transfer ends.
+    /// Sends a snapshot message and its content to <see cref="RaftNode.BeginSnapshot"/> on the recipient. Call
+    /// <see cref="RaftNode.ReportSnapshot"/> once when the transfer succeeds or fails.
     /// </summary>
-    /// <param name="message">The message, of type MsgSnap.</param>
-    /// <param name="open">Opens the content. It can be called several times. It returns null if the snapshot no longer exists.</param>
+    /// <param name="message">The MsgSnap message.</param>
+    /// <param name="open">Opens the content, or returns null if the snapshot no longer exists. It can be called more than once.</param>
     void SendSnapshot(RaftMessage message, Func<Stream?> open);
 
-    /// <summary>Called after each tick, so that a transport can notice silent members without a timer. Does nothing by default.</summary>
+    /// <summary>
+    /// Called after each tick, so that a transport can detect unresponsive members without a timer. Does nothing by default.
+    /// </summary>
     void OnTick() { }
 }

@@ -2,13 +2,12 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Runs one piece of work at a time, in the order of the calls to <see cref="Post"/>. A <see cref="RaftNode"/> uses four queues: decide,
-/// write, apply, and write snapshots. Programs use <see cref="RaftWorkQueues.OfThreads"/>. A simulation runs the queues of all members in one
-/// loop.
+/// Runs work items one at a time, in <see cref="Post"/> order. A <see cref="RaftNode"/> uses four queues: decide, write, apply and
+/// snapshot. Applications use <see cref="RaftWorkQueues.OfThreads"/>, while simulations run all members' queues in a single loop.
 /// </summary>
 public interface IRaftWorkQueue
 {
-    /// <summary>Adds a piece of work to the queue. It never runs during this call. Thread-safe.</summary>
-    /// <param name="work">The work. It must not throw.</param>
+    /// <summary>Queues a work item, without ever running it inline. This method is thread-safe.</summary>
+    /// <param name="work">The work item, which must not throw.</param>
     void Post(Action work);
 }

@@ -8,7 +8,7 @@ namespace Swarm.Raft.Internal;
 /// other members. It reads the clock on every access, so it is correct right after a process pause, and it does not wait for the state
 /// machine to notice a loss. A leader whose contact has expired steps down. Thread-safe.
 /// </summary>
-/// <remarks>Only for other Swarm packages.</remarks>
+/// <remarks>Intended for use by other Swarm packages only.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaderContact
 {

@@ -4,27 +4,28 @@ using System.ComponentModel;
 namespace Swarm.Raft.Internal;
 
 /// <summary>
-/// The rules by which a leader changes its group without blocking it (thesis §4.2). The managers of a cluster and <c>RaftGroup</c> use the same
-/// rules. Each rule reads only the status of the leader.
+/// Rules for changing membership without losing availability (thesis §4.2), shared by cluster managers and <c>RaftGroup</c>. They depend
+/// only on the leader's status.
 /// </summary>
 /// <remarks>
-/// A new member is a learner until it <see cref="CanVote"/>. A majority of the <see cref="VotersAfter"/> a change must first store a new entry
-/// (<see cref="RaftNode.IsStoredByQuorumAsync"/>). A leader transfers its leadership before it is removed (<see cref="FindSuccessor"/>).
+/// A new member remains a learner until <see cref="CanVote"/> returns true. Before a change, a majority of the resulting voters
+/// (<see cref="VotersAfter"/>) must store a new entry (<see cref="RaftNode.IsStoredByQuorumAsync"/>). A leader transfers leadership before
+/// it is removed (<see cref="FindSuccessor"/>).
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipRules
 {
-    /// <summary>The default number of committed entries that a new voter may miss.</summary>
+    /// <summary>The default number of committed entries by which a new voter may lag.</summary>
     internal const ulong MaxMissingEntries = 100;
 
-    /// <summary>Returns whether a member responded recently. This is still true for a member that has just failed.</summary>
+    /// <summary>Returns whether a member has responded recently. It may have failed since.</summary>
     public static bool IsActive(RaftStatus status, ulong id) => Find(status, id).RecentActive;
 
     /// <summary>Gets whether a quorum of these voters is active.</summary>
     public static bool IsQuorumActive(RaftStatus status, ulong[] voters) =>
         2 * voters.Count(id => id == status.Id || IsActive(status, id)) > voters.Length;
 
-    /// <summary>Returns whether a learner runs and has received the log. Otherwise the group could wait for it as a voter.</summary>
+    /// <summary>Returns whether a learner is active and caught up, so that promoting it will not stall the group.</summary>
     public static bool CanVote(RaftStatus status, ulong id, ulong maxMissingEntries = MaxMissingEntries) =>
         IsActive(status, id) && HasLog(status, id, maxMissingEntries);
 
@@ -40,9 +41,9 @@ public static class MembershipRules
             _ => [.. status.Configuration.Voters],
         };
 
-    /// <summary>Finds the active voter with the most entries, except the leader. Returns 0 if there is none.</summary>
+    /// <summary>Returns the most up-to-date active voter other than the leader, or 0 if there is none.</summary>
     /// <param name="status">The status of the leader.</param>
-    /// <param name="isAllowed">Selects the members that may become the leader. Default: all.</param>
+    /// <param name="isAllowed">An optional filter for the members that may become leader.</param>
     public static ulong FindSuccessor(RaftStatus status, Func<ulong, bool>? isAllowed = null) =>
         status
             .Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner && isAllowed?.Invoke(m.Id) != false)
@@ -50,12 +51,12 @@ public static class MembershipRules
             .FirstOrDefault()
             .Id;
 
-    /// <summary>Returns the next change with which a leader replaces a member that lost its directory.</summary>
+    /// <summary>Returns the next step in replacing a member that lost its directory.</summary>
     /// <param name="status">The status of the leader.</param>
     /// <param name="id">The id of the new member.</param>
-    /// <param name="lost">The memberships that it replaces.</param>
-    /// <param name="address">The data of the program about the new member.</param>
-    /// <returns>The change; null if there is nothing to do now.</returns>
+    /// <param name="lost">The ids of the members being replaced.</param>
+    /// <param name="address">Application data for the new member.</param>
+    /// <returns>The change to propose, or null if there is currently nothing to do.</returns>
     public static ConfChangeV2? Replace(RaftStatus status, ulong id, IEnumerable<ulong> lost, ReadOnlyMemory<byte> address)
     {
         if (status.SoftState.Role != RaftRole.Leader || status.Configuration.IsJoint)
@@ -66,7 +67,7 @@ public static class MembershipRules
         ConfChangeSingle[] removals = [.. lost.Select(static old => new ConfChangeSingle(ConfChangeType.RemoveNode, old))];
         if (removals.Any(r => IsActive(status, r.NodeId)))
         {
-            // The old process ended a moment ago, or a second program was started with the id of a healthy member.
+            // Either the old process has only just exited, or a second process was started with a healthy member's id.
             return null;
         }
 
@@ -76,13 +77,13 @@ public static class MembershipRules
             return removals.Length == 0 ? null : new ConfChangeV2(removals);
         }
 
-        // First it receives the state without a vote. Otherwise the group could wait for it.
+        // Add it as a learner first, so that the group does not stall while it catches up.
         if (Find(status, id).Id == 0)
         {
             return new ConfChangeV2([new ConfChangeSingle(ConfChangeType.AddLearnerNode, id)], context: address);
         }
 
-        // One change for all, so that the group never has more members that cannot respond.
+        // Promote and remove in a single change, so that the number of unresponsive members never grows.
         return HasLog(status, id, MaxMissingEntries)
             ? new ConfChangeV2([.. removals, new ConfChangeSingle(ConfChangeType.AddNode, id)], context: address)
             : null;

@@ -8,20 +8,20 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, EntryType typ
 
     internal EntryType Type { get; } = type;
 
-    /// <summary>The required term, together with the required <see cref="OnlyIndex"/>; 0 if the entry can have any position.</summary>
+    /// <summary>The term in which the entry must be appended at <see cref="OnlyIndex"/>, or 0 if any position will do.</summary>
     internal ulong OnlyTerm { get; init; }
 
     internal ulong OnlyIndex { get; init; }
 
-    /// <summary>Whether the other members must learn of the commit at once.</summary>
+    /// <summary>Whether the other members must be notified of the commit immediately.</summary>
     internal bool IsUrgent { get; init; } = true;
 
-    /// <summary>The term of the appended entry, together with its <see cref="Index"/>.</summary>
+    /// <summary>The term of the entry appended at <see cref="Index"/>.</summary>
     internal ulong Term { get; set; }
 
     internal ulong Index { get; set; }
 
-    /// <summary>The timestamp of the proposal, for metrics. Null if nobody collects them.</summary>
+    /// <summary>The timestamp of the proposal, or null if metrics are not being collected.</summary>
     internal long? StartedAt { get; set; }
 
     internal abstract void Applied(object? result);
@@ -29,7 +29,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, EntryType typ
     internal abstract void Rejected(RaftErrorCode code, ulong leader);
 }
 
-/// <summary>A proposal with a caller who waits for its result.</summary>
+/// <summary>A proposal whose caller awaits the result.</summary>
 internal sealed class AwaitedProposal(ReadOnlyMemory<byte> data, EntryType type) : PendingProposal(data, type)
 {
     private readonly TaskCompletionSource<object?> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -41,7 +41,7 @@ internal sealed class AwaitedProposal(ReadOnlyMemory<byte> data, EntryType type)
     internal override void Rejected(RaftErrorCode code, ulong leader) => _done.TrySetException(new RaftException(code, leader));
 }
 
-/// <summary>A proposal whose caller sees the applied entry. Only a failure is reported to this caller.</summary>
+/// <summary>A proposal that reports only failure, because its caller observes applied entries directly.</summary>
 internal sealed class ReportedProposal(ReadOnlyMemory<byte> data, EntryType type, Action<RaftErrorCode> rejected)
     : PendingProposal(data, type)
 {

@@ -4,14 +4,14 @@ using System.Buffers.Binary;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Reads that wait for the index at which they are linearizable. All reads that arrive in one turn of the member share one request to the
-/// leader. The request is sent again if it gets no response, for example because a message was lost or the leader changed. One timeout
-/// applies until the index is applied. Only the decide queue uses this class.
+/// Tracks reads that are waiting for a read index. Reads that arrive in the same decide queue turn share one request to the leader, which
+/// is retried if a lost message or leader change leaves it unanswered. A single timeout covers both obtaining and applying the index. Used
+/// only on the decide queue.
 /// </summary>
-/// <param name="retryTicks">Ticks without a response after which a request is sent again.</param>
-/// <param name="giveUpTicks">Ticks after which a read fails.</param>
-/// <param name="firstId">Requests have ids above this number.</param>
-/// <param name="reject">Completes reads with an error while only this class holds them.</param>
+/// <param name="retryTicks">The number of ticks to wait for a response before retrying.</param>
+/// <param name="giveUpTicks">The read timeout, in ticks.</param>
+/// <param name="firstId">The exclusive lower bound for request ids.</param>
+/// <param name="reject">Fails reads that have not yet been handed to the apply queue.</param>
 internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstId, Action<List<TaskCompletionSource>, RaftErrorCode> reject)
 {
     private readonly Dictionary<ulong, Batch> _requested = [];
@@ -19,13 +19,13 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     private readonly List<ulong> _due = [];
     private ulong _lastId = firstId;
 
-    /// <summary>Gets whether reads wait for their index.</summary>
+    /// <summary>Gets whether any reads are waiting for their index.</summary>
     internal bool HasRequested => _requested.Count > 0;
 
-    /// <summary>Gets whether reads can still wait until their index is applied.</summary>
+    /// <summary>Gets whether any reads may still be waiting for their index to be applied.</summary>
     internal bool HasConfirmed => _confirmed.Count > 0;
 
-    /// <summary>Sends a request for some reads.</summary>
+    /// <summary>Requests a read index for a batch of reads.</summary>
     internal void Request(RawNode node, List<TaskCompletionSource> reads, TimeSpan heartbeatInterval) =>
         Request(
             node,
@@ -35,11 +35,11 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
         );
 
     /// <summary>
-    /// Gets the reads that belong to a response. They must wait until its index is applied. Null if another response to this request
-    /// came first.
+    /// Takes the reads that must now wait for a response's index to be applied. Returns null if there are none or the response is a
+    /// duplicate.
     /// </summary>
     /// <param name="context">The context of the response.</param>
-    /// <param name="tryComplete">Completes a read that need not wait, and returns true for it.</param>
+    /// <param name="tryComplete">Completes a read and returns true, if it does not need to wait.</param>
     internal List<TaskCompletionSource>? Take(ReadOnlyMemory<byte> context, Predicate<TaskCompletionSource> tryComplete)
     {
         if (context.Length != 8 || !_requested.Remove(BinaryPrimitives.ReadUInt64BigEndian(context.Span), out Batch? batch))
@@ -78,7 +78,8 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
             }
             else
             {
-                // It keeps its id, because the first response may only be slow. All its reads began before the first request.
+                // Keep the id, because the first response may just be slow. It is still valid, since all these reads began before the first
+                // request.
                 Request(node, id, batch, canWait: false);
             }
         }
@@ -97,8 +98,7 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     }
 
     /// <summary>
-    /// Ends the wait if the timeout has passed: the apply queue can be blocked for a long time. The apply queue still holds these reads,
-    /// and they still count as waiting.
+    /// Times out reads that are stuck behind a blocked apply queue. They count as pending until that queue releases them.
     /// </summary>
     private bool IsExpired(Batch batch)
     {
@@ -115,7 +115,7 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
         byte[] context = new byte[8];
         BinaryPrimitives.WriteUInt64BigEndian(context, id);
 
-        // Add it before the call: a leader with a valid lease responds during ReadIndex.
+        // Register the batch first, because a leader with a valid lease responds during ReadIndex.
         _requested.Add(id, batch);
         batch.IsSent = node.RequestRead(context, canWait);
         batch.SinceSent = 0;
@@ -133,7 +133,7 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     }
 }
 
-/// <summary>A read that waits only for the confirmation of a quorum, and not for the disk or the state of this member.</summary>
+/// <summary>A read that waits only for quorum confirmation, not for the local disk or state machine.</summary>
 internal sealed class LeadershipCheck(ulong term, TimeSpan maxDelay)
     : TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)
 {

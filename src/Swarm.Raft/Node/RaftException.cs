@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>A member did not execute a request. <see cref="Code"/> says whether the request may still have had an effect.</summary>
+/// <summary>
+/// The exception thrown when a Raft request fails. <see cref="Code"/> indicates whether the request may still have taken effect.
+/// </summary>
 public sealed class RaftException : Exception
 {
-    /// <summary>Creates the exception.</summary>
-    /// <param name="code">The reason.</param>
-    /// <param name="leader">The id of the current leader; 0 if it is unknown.</param>
+    /// <summary>Initializes a new instance with the default message for an error code.</summary>
+    /// <param name="code">The error code.</param>
+    /// <param name="leader">The current leader's id, or 0 if unknown.</param>
     public RaftException(RaftErrorCode code, ulong leader = 0)
         : base(Describe(code, leader))
     {
@@ -14,11 +16,11 @@ public sealed class RaftException : Exception
         Leader = leader;
     }
 
-    /// <summary>Creates the exception with a text of the program.</summary>
-    /// <param name="message">The text: what happened, then what to do.</param>
-    /// <param name="code">The reason.</param>
-    /// <param name="leader">The id of the current leader; 0 if it is unknown.</param>
-    /// <param name="innerException">The cause. Null: none.</param>
+    /// <summary>Initializes a new instance with a custom message.</summary>
+    /// <param name="message">A message that explains what happened and what to do.</param>
+    /// <param name="code">The error code.</param>
+    /// <param name="leader">The current leader's id, or 0 if unknown.</param>
+    /// <param name="innerException">The exception that caused this one, if any.</param>
     public RaftException(string message, RaftErrorCode code, ulong leader = 0, Exception? innerException = null)
         : base(message, innerException)
     {
@@ -26,10 +28,10 @@ public sealed class RaftException : Exception
         Leader = leader;
     }
 
-    /// <summary>Gets the reason.</summary>
+    /// <summary>Gets the error code.</summary>
     public RaftErrorCode Code { get; }
 
-    /// <summary>Gets the id of the current leader; 0 if it is unknown.</summary>
+    /// <summary>Gets the current leader's id, or 0 if unknown.</summary>
     public ulong Leader { get; }
 
     private static string Describe(RaftErrorCode code, ulong leader) =>

@@ -2,8 +2,7 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Receives the inputs of a member on any thread, until the <see cref="DecideQueue"/> takes them. Counts the proposals and reads that have no
-/// result yet, in all queues. Thread-safe.
+/// Buffers a member's inputs for the <see cref="DecideQueue"/>, and counts pending proposals and reads across all queues. Thread-safe.
 /// </summary>
 internal sealed class RaftInbox(RaftNode node)
 {
@@ -15,7 +14,7 @@ internal sealed class RaftInbox(RaftNode node)
 
     private enum State
     {
-        /// <summary>Other members can send messages before this member starts. Their messages wait.</summary>
+        /// <summary>Messages that arrive before the member starts are buffered.</summary>
         NotStarted,
         Open,
         Closed,
@@ -24,7 +23,7 @@ internal sealed class RaftInbox(RaftNode node)
     /// <summary>Gets whether the member has stopped.</summary>
     internal bool IsClosed => _state == State.Closed;
 
-    /// <summary>Gets the error that stopped the member; null if there was none.</summary>
+    /// <summary>Gets the error that stopped the member, if any.</summary>
     internal Exception? Failure { get; private set; }
 
     internal int Waiting => Volatile.Read(ref _waiting);
@@ -47,7 +46,7 @@ internal sealed class RaftInbox(RaftNode node)
         Wake();
     }
 
-    /// <summary>Rejects all later inputs. Returns false if the inbox was already closed.</summary>
+    /// <summary>Closes the inbox to further input. Returns false if it was already closed.</summary>
     internal bool TryClose(Exception? failure)
     {
         lock (_gate)
@@ -133,10 +132,11 @@ internal sealed class RaftInbox(RaftNode node)
         Schedule(CanBorrowCaller());
     }
 
-    /// <summary>Schedules a turn of the decide queue, unless a turn is already waiting.</summary>
+    /// <summary>Schedules a decide queue turn, unless one is already pending.</summary>
     internal void Wake() => Schedule(inline: false);
 
-    // Concurrent requests gain more from batching. And async work that a turn starts must not capture the caller's scheduler.
+    // Inline only a lone request, since concurrent ones gain more from batching, and only if async work started by the turn cannot capture
+    // the caller's scheduler.
     private bool CanBorrowCaller() =>
         AllowsInlining && Waiting == 1 && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default;
 
@@ -158,7 +158,7 @@ internal sealed class RaftInbox(RaftNode node)
         }
     }
 
-    /// <summary>Exchanges empty lists for the received inputs. Returns false if the member has not started.</summary>
+    /// <summary>Swaps the caller's empty lists for the buffered inputs. Returns false if the member has not started.</summary>
     internal bool TryTake(ref RaftInputs inputs)
     {
         lock (_gate)
@@ -174,7 +174,7 @@ internal sealed class RaftInbox(RaftNode node)
         }
     }
 
-    /// <summary>Counts proposals or reads that have their result.</summary>
+    /// <summary>Subtracts completed proposals or reads from the pending count.</summary>
     internal void Completed(int count) => Interlocked.Add(ref _waiting, -count);
 
     internal void Reject(PendingProposal proposal, RaftErrorCode code)
@@ -189,7 +189,7 @@ internal sealed class RaftInbox(RaftNode node)
         reads.ForEach(read => read.TrySetException(new RaftException(code, node.Leader)));
     }
 
-    // The caller holds the lock. Returns the reason if the request is rejected.
+    // Must be called under the lock. Returns an error code if the request is rejected.
     private RaftErrorCode? Accept<T>(List<T> requests, T request, bool isLimited)
     {
         if (IsClosed || (isLimited && IsFull))

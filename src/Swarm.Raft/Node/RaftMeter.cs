@@ -5,12 +5,11 @@ using System.Runtime.CompilerServices;
 namespace Swarm.Raft;
 
 /// <summary>
-/// The metrics of all members in this process. docs/reference/metrics.md lists them. The gauges read the running members only when someone
-/// collects them. Thread-safe.
+/// Metrics for all members in this process (see docs/reference/metrics.md). Gauges are evaluated only on collection. Thread-safe.
 /// </summary>
 internal static class RaftMeter
 {
-    // From 0.1 ms to 10 s. The default limits are for milliseconds.
+    // Buckets from 0.1 ms to 10 s. The default boundaries assume milliseconds rather than seconds.
     private static readonly InstrumentAdvice<double> Durations = new()
     {
         HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
@@ -18,7 +17,7 @@ internal static class RaftMeter
 
     private static readonly Meter Meter = new(RaftTelemetry.MeterName);
 
-    // The references are weak: a simulated member that crashes is never removed.
+    // Use weak references, because a member that crashes in a simulation is never removed.
     private static readonly ConditionalWeakTable<RaftNode, object> Running = [];
 
     public static ObservableGauge<long> Term { get; } =
@@ -80,13 +79,12 @@ internal static class RaftMeter
     public static Histogram<double> SnapshotDuration { get; } =
         Meter.CreateHistogram("swarm.raft.snapshot.duration", "s", "Time to write a snapshot of the member's state", null, Durations);
 
-    /// <summary>Adds a member that starts.</summary>
+    /// <summary>Starts reporting a member's gauges.</summary>
     public static void Add(RaftNode node) => Running.AddOrUpdate(node, node.Labels);
 
-    /// <summary>Removes a member that stops.</summary>
+    /// <summary>Stops reporting a member's gauges.</summary>
     public static void Remove(RaftNode node) => Running.Remove(node);
 
-    // A null value is not measured.
     private static IEnumerable<Measurement<long>> Read(Func<RaftNode, long?> value)
     {
         foreach ((RaftNode node, _) in Running)

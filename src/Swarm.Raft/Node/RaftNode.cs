@@ -7,13 +7,12 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft;
 
 /// <summary>
-/// A running member of a Raft group. It connects a <see cref="RawNode"/> with the clock, the disk, the network and the state of the
-/// program. It writes, sends and applies at the same time. Everything that arrives during a write is combined into the next write, with one
-/// flush. Thread-safe.
+/// A running member of a Raft group, which connects a <see cref="RawNode"/> to a clock, storage, transport and state machine. Entries are
+/// written, sent and applied concurrently, and those that arrive during a write are batched into the next flush. This class is thread-safe.
 /// </summary>
 /// <remarks>
-/// All inputs go to the <c>RaftInbox</c>. The <c>DecideQueue</c> passes them to the core. The <c>WriteQueue</c> makes the results durable, and
-/// the <c>ApplyQueue</c> passes committed entries to the program. The <c>SnapshotSchedule</c> decides when a snapshot is taken.
+/// Inputs arrive in <c>RaftInbox</c>, and <c>DecideQueue</c> feeds them to the core. <c>WriteQueue</c> persists the output,
+/// <c>ApplyQueue</c> delivers committed entries to the state machine, and <c>SnapshotSchedule</c> triggers snapshots.
 /// </remarks>
 public sealed class RaftNode : IAsyncDisposable
 {
@@ -27,9 +26,9 @@ public sealed class RaftNode : IAsyncDisposable
 
     /// <summary>Creates a member. Call <see cref="Start"/> to start it.</summary>
     /// <param name="options">The options. Do not change them after this call.</param>
-    /// <param name="initial">The state that was read from the storage.</param>
-    /// <param name="parts">The storage, the state machine, the transport, and the optional parts.</param>
-    /// <exception cref="ArgumentException">An option is out of range, or the stored state contradicts itself.</exception>
+    /// <param name="initial">The state recovered from storage.</param>
+    /// <param name="parts">The storage, state machine, transport and optional dependencies.</param>
+    /// <exception cref="ArgumentException">An option is out of range, or the stored state is inconsistent.</exception>
     public RaftNode(RaftNodeOptions options, RaftInitialState initial, RaftNodeParts parts)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -57,9 +56,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <summary>Gets the id of this member.</summary>
     public ulong Id => Options.Core.Id;
 
-    /// <summary>
-    /// Gets the id of the leader; 0 if no leader is known. Also 0 after the member has stopped, because its information may be old.
-    /// </summary>
+    /// <summary>Gets the leader's id, or 0 if no leader is known or this member has stopped.</summary>
     public ulong Leader => Inbox.IsClosed ? 0 : Deciding.Leader;
 
     /// <summary>Gets the current term.</summary>
@@ -69,28 +66,30 @@ public sealed class RaftNode : IAsyncDisposable
     public bool IsRepairing => Deciding.IsRepairing;
 
     /// <summary>Gets whether the state is still behind a snapshot that a leader has started to send.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsInstallingSnapshot => AppliedIndex < Volatile.Read(ref _incomingSnapshotIndex);
 
-    /// <summary>Gets the index of the last entry that was applied to the state.</summary>
+    /// <summary>Gets the index of the last entry applied to the state machine.</summary>
     public ulong AppliedIndex => Applying.AppliedIndex;
 
-    /// <summary>Gets the members after the last applied entry.</summary>
+    /// <summary>Gets the membership as of the last applied entry.</summary>
     public ConfState Members => Applying.Members;
 
-    /// <summary>Gets the term in which this member leads with complete state; 0 if it does not lead.</summary>
+    /// <summary>
+    /// Gets the term in which this member is leader, or 0 if it is not the leader or has yet to apply entries from earlier terms.
+    /// </summary>
     public ulong LeadingTerm => Applying.LeadingTerm;
 
     /// <summary>
-    /// Gets the minimum time without a message from the leader after which other members start an election. It changes with the tick
+    /// Gets the minimum time that members wait without hearing from the leader before starting an election. It scales with the tick
     /// interval.
     /// </summary>
     public TimeSpan ElectionTimeout => Options.Core.ElectionTicks * Deciding.TickInterval;
 
     /// <summary>
-    /// Gets the time since which the oldest unfinished write to the log has waited. Zero if there is none. If it exceeds
-    /// <see cref="ElectionTimeout"/> on a leader, the leader transfers its leadership, but only if a quorum of the others has fast disks.
+    /// Gets the age of the oldest pending log write, or zero if there is none. When this exceeds <see cref="ElectionTimeout"/>, a leader
+    /// transfers leadership, provided that a quorum of other members has responsive disks.
     /// </summary>
     public TimeSpan OldestWriteAge => Writing.OldestAge;
 
@@ -114,7 +113,7 @@ public sealed class RaftNode : IAsyncDisposable
 
     internal long? BytesOnDisk => _storage.BytesOnDisk;
 
-    /// <summary>The labels of all metrics of this member.</summary>
+    /// <summary>The tags attached to this member's metrics.</summary>
     internal KeyValuePair<string, object?>[] Labels =>
         field ??= [new("swarm.raft.group", Options.Group ?? ""), new("swarm.raft.member", Id.ToString(CultureInfo.InvariantCulture))];
 
@@ -138,17 +137,17 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>Proposes a new entry. Only the leader accepts proposals.</summary>
-    /// <param name="data">The content of the entry. It is not copied: do not change it after this call.</param>
-    /// <param name="cancellationToken">Ends the wait. The entry can still be committed.</param>
+    /// <param name="data">The entry's payload. It is not copied, so do not modify it after this call.</param>
+    /// <param name="cancellationToken">Cancels the wait. The entry may still be committed.</param>
     /// <returns>The result of <see cref="IRaftStateMachine.Apply"/> for this entry on this member.</returns>
     /// <exception cref="RaftException">The entry was not committed, or the outcome is unknown. See
     /// <see cref="RaftException.Code"/>.</exception>
     public Task<object?> ProposeAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
         Await(new AwaitedProposal(data, EntryType.Normal), cancellationToken);
 
-    /// <summary>Proposes a change of one member. Only the leader accepts proposals.</summary>
-    /// <param name="cancellationToken">Ends the wait. The change can still be committed.</param>
-    /// <returns>The result of <see cref="IRaftStateMachine.Apply"/> for this entry on this member. The change is in effect then.</returns>
+    /// <summary>Proposes a single-member configuration change. Only the leader accepts proposals.</summary>
+    /// <param name="cancellationToken">Cancels the wait. The change may still be committed.</param>
+    /// <returns>The local result of <see cref="IRaftStateMachine.Apply"/>, once the change has taken effect.</returns>
     /// <exception cref="RaftException">The change was not committed, or the outcome is unknown. See
     /// <see cref="RaftException.Code"/>.</exception>
     public Task<object?> ChangeMembersAsync(ConfChange change, CancellationToken cancellationToken = default)
@@ -157,12 +156,11 @@ public sealed class RaftNode : IAsyncDisposable
         return Await(new AwaitedProposal(change.Encode(), EntryType.ConfChange), cancellationToken);
     }
 
-    /// <summary>Proposes a change of several members in one step. Only the leader accepts proposals.</summary>
-    /// <param name="change">The change. If necessary, it uses a joint configuration (paper §6).</param>
-    /// <param name="cancellationToken">Ends the wait. The change can still be committed.</param>
+    /// <summary>Proposes a configuration change that affects several members atomically. Only the leader accepts proposals.</summary>
+    /// <param name="change">The change, which uses a joint configuration if necessary (paper §6).</param>
+    /// <param name="cancellationToken">Cancels the wait. The change may still be committed.</param>
     /// <returns>
-    /// The result of <see cref="IRaftStateMachine.Apply"/> for this entry on this member. The change, or its joint configuration, is in
-    /// effect then.
+    /// The local result of <see cref="IRaftStateMachine.Apply"/>, once the change or its joint configuration has taken effect.
     /// </returns>
     /// <exception cref="RaftException">The change was not committed, or the outcome is unknown. See
     /// <see cref="RaftException.Code"/>.</exception>
@@ -173,23 +171,23 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Proposes an entry for exactly one index of the log. This is for programs that number their writes by index. Propose such entries in
-    /// order. If an entry cannot have its index, it is not appended. Then the entries that were proposed for the following indexes are not
-    /// appended either.
+    /// Proposes an entry at a specific log index, for applications that number their writes by index. Propose entries in index order. If
+    /// one cannot be appended at its index, it is rejected along with those proposed for subsequent indexes.
     /// </summary>
-    /// <param name="term">The term in which this member must lead.</param>
+    /// <param name="term">The term in which this member must be the leader.</param>
     /// <param name="index">The required index.</param>
-    /// <param name="data">The content of the entry. It is not copied: do not change it after this call.</param>
+    /// <param name="data">The entry's payload. It is not copied, so do not modify it after this call.</param>
     /// <param name="type">The type of the entry.</param>
     /// <param name="rejected">
-    /// Called once if the entry will not be applied, or if the outcome cannot be known. It can be called from any work queue and must
-    /// return quickly.
+    /// Called once if the entry will not be applied or its outcome is unknown. It may run on any work queue and must return quickly.
     /// </param>
     /// <param name="isUrgent">
-    /// False: the other members learn of the commit only with the next entry, heartbeat or read. This saves half of the messages for a single
-    /// entry. A membership change is always urgent.
+    /// If false, other members learn of the commit with the next entry, heartbeat or read, which halves the messages needed for a single
+    /// entry. Membership changes are always urgent.
     /// </param>
-    /// <exception cref="ArgumentException">The type is a membership change, but the data is not. Nothing was proposed.</exception>
+    /// <exception cref="ArgumentException">
+    /// The type denotes a membership change, but the data is not a valid one. Nothing was proposed.
+    /// </exception>
     public void ProposeAt(
         ulong term,
         ulong index,
@@ -216,14 +214,13 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until the state of this member contains all entries that were committed in the group before this call (thesis §6.4). Works on
-    /// every member.
+    /// Waits until this member has applied every entry committed before this call (thesis §6.4). You can call this on any member.
     /// </summary>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <returns>A task that ends when a read of this member's state is linearizable.</returns>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>A task that completes when the local state is ready for a linearizable read.</returns>
     /// <exception cref="RaftException">
-    /// NotLeader: no leader responded within two election timeouts. Busy: too many requests are waiting, or the state of this member was
-    /// too far behind for the same time. Stopped: the member has stopped.
+    /// NotLeader: no leader responded within two election timeouts. Busy: too many requests are pending, or this member did not catch up in
+    /// that time. Stopped: the member has stopped.
     /// </exception>
     public Task ReadBarrierAsync(CancellationToken cancellationToken = default)
     {
@@ -233,18 +230,18 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until a quorum has confirmed that this member still leads. Unlike <see cref="ReadBarrierAsync"/>, it waits for no disk. So the state of
-    /// this member can lack committed entries of its own term.
+    /// Waits for a quorum to confirm that this member is still the leader. Unlike <see cref="ReadBarrierAsync"/>, this does not wait for
+    /// disk writes, so the local state may lack committed entries from the current term.
     /// </summary>
-    /// <param name="term">A term that <see cref="LeadingTerm"/> had before this call.</param>
+    /// <param name="term">A value previously read from <see cref="LeadingTerm"/>.</param>
     /// <param name="maxDelay">
-    /// If the interval of heartbeats is not longer than this, the check travels with the next one, and needs no messages. Default: zero, so the check
-    /// starts at once.
+    /// How long the check may be deferred. If this is at least the heartbeat interval, the check piggybacks on the next heartbeat. The
+    /// default is zero, which starts it immediately.
     /// </param>
-    /// <returns>Completes if no other member was elected before this call.</returns>
+    /// <returns>A task that succeeds only if no other leader was elected before this call.</returns>
     /// <exception cref="RaftException">
-    /// NotLeader: the term has ended, or no quorum responded within two election timeouts. Busy: too many requests are waiting. Stopped: the member
-    /// has stopped.
+    /// NotLeader: the term is over, or no quorum responded within two election timeouts. Busy: too many requests are pending. Stopped: the
+    /// member has stopped.
     /// </exception>
     public Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay = default)
     {
@@ -254,37 +251,35 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Receives a message from another member. Malformed messages are dropped, and so are messages above the limit
-    /// <see cref="RaftNodeOptions.MaxReceived"/>.
+    /// Delivers a message from another member. It is dropped if it is malformed or <see cref="RaftNodeOptions.MaxReceived"/> messages are
+    /// already queued.
     /// </summary>
     /// <param name="message">A message of any type except MsgSnap. For MsgSnap, use <see cref="BeginSnapshot"/>.</param>
     public void Receive(in RaftMessage message) => Inbox.Add(message);
 
     /// <summary>Reports that the transport could not send a message to a member.</summary>
-    /// <param name="id">The id of that member.</param>
+    /// <param name="id">The id of the unreachable member.</param>
     public void ReportUnreachable(ulong id) => Inbox.Call(() => _core.ReportUnreachable(id));
 
-    /// <summary>Reports that the transfer of a snapshot ended. The transport must call this once for each snapshot.</summary>
-    /// <param name="id">The id of the member that should receive the snapshot.</param>
+    /// <summary>Reports the outcome of a snapshot transfer. The transport must call this once per snapshot.</summary>
+    /// <param name="id">The recipient's id.</param>
     /// <param name="arrived">True if the member has received the complete snapshot.</param>
     public void ReportSnapshot(ulong id, bool arrived) => Inbox.Call(() => _core.ReportSnapshot(id, arrived));
 
     /// <summary>
-    /// Reports whether the process of a member is healthy. <see cref="RaftOptions.MaxPreVoteRounds"/> uses this information. Call it only
-    /// for members that may not support pre-votes. A member that supports them is silent while it receives messages from its leader, and a
-    /// normal election would disturb this leader.
+    /// Reports whether a member's process is healthy, for use by <see cref="RaftOptions.MaxPreVoteRounds"/>. Call this only for members
+    /// that may not support pre-votes. Other members deliberately ignore pre-votes while they have a leader, and falling back to a regular
+    /// election would disrupt that leader.
     /// </summary>
     /// <param name="id">The id of the member.</param>
     /// <param name="healthy">True if the process is healthy.</param>
     public void ReportHealthy(ulong id, bool healthy) => Inbox.Call(() => _core.ReportHealthy(id, healthy));
 
-    /// <summary>Reports that the connection to the leader was reset, and that the process of the leader does not respond.</summary>
-    /// <param name="leader">The id of that leader.</param>
+    /// <summary>Reports that the connection to the leader was reset and its process is not responding.</summary>
+    /// <param name="leader">The id of the lost leader.</param>
     public void ReportLeaderLost(ulong leader) => Inbox.Call(() => _core.ReportLeaderLost(leader));
 
-    /// <summary>
-    /// Ends the leadership of this member without a chosen successor. Has no effect if this member does not lead in the given term.
-    /// </summary>
+    /// <summary>Steps down without choosing a successor. Has no effect unless this member is the leader in the given term.</summary>
     public void StepDown(ulong term) => Inbox.Call(() => _core.StepDown(term));
 
     /// <summary>Requests a leadership transfer to another voter.</summary>
@@ -292,18 +287,17 @@ public sealed class RaftNode : IAsyncDisposable
     public void TransferLeadership(ulong id) => Inbox.Call(() => _core.TransferLeadership(id));
 
     /// <summary>
-    /// Starts an election now, without waiting for the election timeout. After a restart, the member first applies the membership changes
-    /// that it knows to be committed. With lease reads, this has no effect while a leader can depend on this member's vote. See
-    /// <see cref="RawNode.Campaign"/>.
+    /// Starts an election without waiting for the election timeout. After a restart, committed membership changes are applied first. With
+    /// lease reads, this has no effect while a leader's lease may depend on this member. See <see cref="RawNode.Campaign"/>.
     /// </summary>
     public void Campaign() => Inbox.Call(Deciding.RequestCampaign);
 
     /// <summary>
-    /// Changes the tick interval. This is not possible with <see cref="ReadMode.Lease"/>: the leader measures its lease in its own ticks,
-    /// and the voters measure their promises in their ticks.
+    /// Changes the tick interval. Not supported with <see cref="ReadMode.Lease"/>, because each member measures the lease in local ticks.
     /// </summary>
-    /// <param name="interval">1 ms to 1 min. With lease reads, only the current <see cref="RaftNodeOptions.TickInterval"/> is allowed,
-    /// which changes nothing.</param>
+    /// <param name="interval">
+    /// The new interval, from 1 ms to 1 minute. With lease reads, it must equal <see cref="RaftNodeOptions.TickInterval"/>.
+    /// </param>
     /// <exception cref="InvalidOperationException">The member uses lease reads, and the interval is different.</exception>
     public void SetTickInterval(TimeSpan interval)
     {
@@ -320,10 +314,10 @@ public sealed class RaftNode : IAsyncDisposable
         Inbox.Call(() => Deciding.SetTickInterval(interval));
     }
 
-    /// <summary>Starts to receive a snapshot from the leader. The content is written to a separate file.</summary>
-    /// <param name="message">The message, of type MsgSnap.</param>
-    /// <returns>The object that receives the content. Several snapshots can be received at the same time.</returns>
-    /// <exception cref="ArgumentException">The message has another type.</exception>
+    /// <summary>Begins receiving a snapshot from the leader. The content is written to a separate file.</summary>
+    /// <param name="message">The MsgSnap message.</param>
+    /// <returns>A writer for the content. Several snapshots can be received concurrently.</returns>
+    /// <exception cref="ArgumentException">The message is not a MsgSnap with snapshot metadata.</exception>
     /// <exception cref="RaftException">The member has stopped.</exception>
     /// <exception cref="IOException">The disk failed.</exception>
     public RaftIncomingSnapshot BeginSnapshot(in RaftMessage message)
@@ -333,7 +327,7 @@ public sealed class RaftNode : IAsyncDisposable
             throw new ArgumentException("the message contains no snapshot.", nameof(message));
         }
 
-        // A snapshot that this member no longer needs also gets a response. So the leader learns which entries this member has.
+        // Even an obsolete snapshot gets a response, which tells the leader what entries this member has.
         if (Inbox.IsClosed)
         {
             throw new RaftException(RaftErrorCode.Stopped);
@@ -346,15 +340,16 @@ public sealed class RaftNode : IAsyncDisposable
         }
         catch (IOException e)
         {
-            // Stop here: a member that only receives snapshots, such as a learner far behind, does not use its disk elsewhere.
+            // Stop now, because a member that only receives snapshots, such as a lagging learner, would not otherwise notice the disk
+            // failure.
             Stop(e);
             throw;
         }
     }
 
     /// <summary>
-    /// Requests a snapshot of this member's state, even if none is due. Use it for a key rotation, or before a stop. Returns immediately.
-    /// Thread-safe.
+    /// Requests a snapshot even if none is due, for example for key rotation or before shutdown. This method is thread-safe and returns
+    /// immediately.
     /// </summary>
     public void TakeSnapshot()
     {
@@ -365,12 +360,11 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Changes when a snapshot is due, and how many entries before it are kept. The limits in bytes do not change
-    /// (<see cref="RaftNodeOptions.SnapshotBytes"/>, <see cref="RaftNodeOptions.KeepBytes"/>). The new values are used from the next
-    /// applied entry on. Thread-safe.
+    /// Changes the entry counts for snapshot frequency and log retention, starting with the next applied entry.
+    /// <see cref="RaftNodeOptions.SnapshotBytes"/> and <see cref="RaftNodeOptions.KeepBytes"/> are unaffected. This method is thread-safe.
     /// </summary>
-    /// <param name="entries">Replaces <see cref="RaftNodeOptions.SnapshotEntries"/>: at least 1.</param>
-    /// <param name="keepEntries">Replaces <see cref="RaftNodeOptions.KeepEntries"/>: 0 or more.</param>
+    /// <param name="entries">The new <see cref="RaftNodeOptions.SnapshotEntries"/> value. Must be at least 1.</param>
+    /// <param name="keepEntries">The new <see cref="RaftNodeOptions.KeepEntries"/> value. Must not be negative.</param>
     public void SetSnapshots(long entries, long keepEntries)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(entries, 1);
@@ -378,9 +372,9 @@ public sealed class RaftNode : IAsyncDisposable
         Snapshots.SetLimits(entries, keepEntries);
     }
 
-    /// <summary>Gets the complete status of the member at one moment.</summary>
+    /// <summary>Gets the member's current status.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>A new object for each call.</returns>
+    /// <returns>A point-in-time copy of the status.</returns>
     /// <exception cref="RaftException">The member has stopped.</exception>
     public Task<RaftStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
@@ -395,13 +389,16 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Checks on the leader whether a majority of some members stores new entries. Before a membership change, append an entry, and check
-    /// the voters after the change. <see cref="MemberStatus.RecentActive"/> is not enough: it is still true for a member that just failed.
+    /// Checks, on the leader, whether a majority of the given members has stored an entry. Before a membership change, append an entry and
+    /// call this with the resulting voters. <see cref="MemberStatus.RecentActive"/> is not enough, because it remains true briefly after a
+    /// member fails.
     /// </summary>
-    /// <param name="voters">The ids of the members. At least one.</param>
+    /// <param name="voters">The member ids. Must not be empty.</param>
     /// <param name="index">The index of the entry.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>False if they do not store the entry within one election timeout, or if this member is not the leader.</returns>
+    /// <returns>
+    /// True if a majority stores the entry within one election timeout; false otherwise, or if this member is not the leader.
+    /// </returns>
     /// <exception cref="RaftException">The member has stopped.</exception>
     public async Task<bool> IsStoredByQuorumAsync(
         IReadOnlyCollection<ulong> voters,
@@ -426,9 +423,9 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the member and completes all waiting requests. Nothing more is sent, written or applied. Does not transfer the leadership.
+    /// Stops the member without transferring leadership, and fails all pending requests. Nothing more is sent, written or applied.
     /// </summary>
-    /// <returns>A task that ends when all work queues are idle.</returns>
+    /// <returns>A task that completes when all work queues are idle.</returns>
     public async ValueTask DisposeAsync()
     {
         Stop(null);
@@ -437,7 +434,7 @@ public sealed class RaftNode : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    /// <summary>Stops the member. <paramref name="failure"/> is null if the owner of the member stopped it.</summary>
+    /// <summary>Stops the member. <paramref name="failure"/> is null for a normal shutdown.</summary>
     internal void Stop(Exception? failure)
     {
         if (Inbox.TryClose(failure))
@@ -461,7 +458,7 @@ public sealed class RaftNode : IAsyncDisposable
     internal void Record<T>(Action<T, KeyValuePair<string, object?>[]> record, T value) =>
         WorkQueues.RunListeners(() => record(value, Labels));
 
-    /// <summary>Passes messages to the transport. The decide queue and the write queue call this method.</summary>
+    /// <summary>Passes messages to the transport. Called on the decide and write queues.</summary>
     internal void Send(ReadOnlySpan<RaftMessage> messages)
     {
         int from = 0;

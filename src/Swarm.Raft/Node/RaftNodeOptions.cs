@@ -6,29 +6,31 @@ namespace Swarm.Raft;
 /// <summary>Options for a <see cref="RaftNode"/>. They are read once, when the member is created.</summary>
 public sealed class RaftNodeOptions
 {
-    /// <summary>Gets or sets the options of the Raft algorithm.</summary>
+    /// <summary>Gets or sets the Raft algorithm options.</summary>
     public RaftOptions Core { get; set; } = new();
 
-    /// <summary>Gets or sets the name of the group, which is a label of all metrics. Null by default: the label is empty.</summary>
+    /// <summary>Gets or sets the group name used to tag metrics. The default is null, which produces an empty tag.</summary>
     public string? Group { get; set; }
 
     /// <summary>
-    /// Gets or sets the time between two ticks: 1 ms to 1 min, 100 ms by default. <see cref="RaftNode.SetTickInterval"/> can change it
-    /// later, except with <see cref="ReadMode.Lease"/>. With leases it must be the same on every member.
+    /// Gets or sets the tick interval, from 1 ms to 1 minute. The default is 100 ms. With <see cref="ReadMode.Lease"/>, it is fixed and
+    /// must match on all members; otherwise, <see cref="RaftNode.SetTickInterval"/> can change it later.
     /// </summary>
     public TimeSpan TickInterval { get; set; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// Gets or sets the maximum number of waiting proposals and reads. Further requests fail with Busy. 100,000 by default, at least 1.
+    /// Gets or sets the maximum number of pending proposals and reads, beyond which requests fail with Busy. Must be at least 1. The
+    /// default is 100,000.
     /// </summary>
     public int MaxWaiting { get; set; } = 100_000;
 
     /// <summary>
-    /// Gets or sets the maximum number of received messages that wait. Further messages are dropped. 16,384 by default, at least 1.
+    /// Gets or sets the maximum number of queued incoming messages, beyond which they are dropped. Must be at least 1. The default is
+    /// 16,384.
     /// </summary>
     public int MaxReceived { get; set; } = 16_384;
 
-    /// <summary>Gets or sets the number of entries after which a snapshot is due: 10,000 by default, at least 1.</summary>
+    /// <summary>Gets or sets the number of entries that triggers a snapshot. Must be at least 1. The default is 10,000.</summary>
     public long SnapshotEntries { get; set; } = 10_000;
 
     /// <summary>
@@ -37,12 +39,10 @@ public sealed class RaftNodeOptions
     /// </summary>
     public long SnapshotBytes { get; set; } = 64L * 1024 * 1024;
 
-    /// <summary>
-    /// Gets or sets the maximum number of entries that are kept before a snapshot, for members that are slightly behind: 500 by default.
-    /// </summary>
+    /// <summary>Gets or sets the maximum number of pre-snapshot entries retained for lagging members. The default is 500.</summary>
     public long KeepEntries { get; set; } = 500;
 
-    /// <summary>Gets or sets the maximum size of the entries that are kept before a snapshot, in bytes: 32 MiB by default.</summary>
+    /// <summary>Gets or sets the maximum total size of retained pre-snapshot entries, in bytes. The default is 32 MiB.</summary>
     public long KeepBytes { get; set; } = 32L * 1024 * 1024;
 
     /// <summary>
@@ -55,9 +55,9 @@ public sealed class RaftNodeOptions
     /// </remarks>
     public long MaxLogBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>The parts that a <see cref="RaftNode"/> connects. They belong to one member.</summary>
+/// <summary>The dependencies of a <see cref="RaftNode"/>. Do not share them between members.</summary>
 public sealed class RaftNodeParts
 {
-    /// <summary>Gets the storage of the log and the snapshots. The caller disposes it, after the member.</summary>
+    /// <summary>Gets the log and snapshot storage. The caller must dispose it after disposing the member.</summary>
     public required IRaftStorage Storage { get; init; }
 
-    /// <summary>Gets the state machine of the application.</summary>
+    /// <summary>Gets the application's state machine.</summary>
     public required IRaftStateMachine StateMachine { get; init; }
 
     /// <summary>Gets the transport that sends messages to the other members.</summary>
     public required IRaftTransport Transport { get; init; }
 
-    /// <summary>Gets the observer that receives changes of the leadership, and errors. Null by default: no observer.</summary>
+    /// <summary>Gets an optional observer for leadership changes and errors.</summary>
     public IRaftObserver? Observer { get; init; }
 
-    /// <summary>Gets the work queues. Null by default: new queues with their own threads (<see cref="RaftWorkQueues.OfThreads"/>).</summary>
+    /// <summary>Gets the work queues, or null (the default) to use dedicated threads (<see cref="RaftWorkQueues.OfThreads"/>).</summary>
     public RaftWorkQueues? WorkQueues { get; init; }
 
-    /// <summary>Gets the clock. Null by default: the clock of the system.</summary>
+    /// <summary>Gets the time provider, or null (the default) to use the system clock.</summary>
     public TimeProvider? Time { get; init; }
 }

@@ -37,7 +37,7 @@ public abstract class RaftStateMachine : IRaftStateMachine
     /// <inheritdoc/>
     void IRaftStateMachine.MembersChanged(in LogEntry entry, ConfState members)
     {
-        // The members are not part of the state.
+        // Membership is not part of the application state.
     }
 
     /// <inheritdoc/>

@@ -9,7 +9,7 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Queue<Action> _work = new();
 
-    // A SemaphoreSlim would spin before it sleeps, and so take the CPU from the threads that produce the next work.
+    // SemaphoreSlim spins before blocking, which would take CPU time from the producers.
     private readonly AutoResetEvent _wake = new(false);
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Thread? _unstarted;
@@ -28,7 +28,7 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
         }
     }
 
-    /// <summary>Gets or sets the receiver of exceptions that the work has not handled. The queue then runs its next item.</summary>
+    /// <summary>Gets or sets the handler for exceptions thrown by work items. The queue then continues with the next item.</summary>
     public Action<Exception>? OnUnhandled { get; set; }
 
     public void Post(Action work)
@@ -53,8 +53,8 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
         Wake();
     }
 
-    /// <summary>Closes the queue. Work that was already posted still runs. Later work is dropped.</summary>
-    /// <returns>A task that ends when the queue is idle. Do not await it inside the queue.</returns>
+    /// <summary>Closes the queue. Queued work still runs, but anything posted later is dropped.</summary>
+    /// <returns>A task that completes when the queue has drained. Do not await it from a work item.</returns>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)

@@ -4,15 +4,15 @@ using System.ComponentModel;
 namespace Swarm.Raft;
 
 /// <summary>
-/// The work queues of a <see cref="RaftNode"/>. Each member needs its own queues. The member closes them when it stops.
+/// The work queues used by a <see cref="RaftNode"/>. They cannot be shared between members, and are closed when the member is disposed.
 /// </summary>
 public sealed class RaftWorkQueues : IAsyncDisposable
 {
-    /// <summary>Combines work queues.</summary>
+    /// <summary>Initializes a new instance with the given queues.</summary>
     /// <param name="deciding">Runs the Raft algorithm.</param>
-    /// <param name="writing">Writes the log. It blocks while the disk works.</param>
-    /// <param name="applying">Runs the state machine of the program.</param>
-    /// <param name="snapshots">Writes snapshots. It can block for a long time.</param>
+    /// <param name="writing">Writes the log, blocking on disk I/O.</param>
+    /// <param name="applying">Runs the application's state machine.</param>
+    /// <param name="snapshots">Writes snapshots, which can block for a long time.</param>
     public RaftWorkQueues(IRaftWorkQueue deciding, IRaftWorkQueue writing, IRaftWorkQueue applying, IRaftWorkQueue snapshots)
     {
         ArgumentNullException.ThrowIfNull(deciding);
@@ -31,24 +31,26 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     /// <summary>Gets the queue that writes the log.</summary>
     public IRaftWorkQueue Writing { get; }
 
-    /// <summary>Gets the queue that runs the state machine of the program.</summary>
+    /// <summary>Gets the queue that runs the application's state machine.</summary>
     public IRaftWorkQueue Applying { get; }
 
     /// <summary>Gets the queue that writes snapshots.</summary>
     public IRaftWorkQueue Snapshots { get; }
 
-    /// <summary>Gets the function that runs the listeners of metrics. By default, they run in the queue that measures.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets the delegate that dispatches metric listeners. By default, they run inline on the queue that records the measurement.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action<Action> RunListeners { get; init; } = static record => record();
 
     private IRaftWorkQueue[] All => [Snapshots, Writing, Applying, Deciding];
 
     /// <summary>
-    /// Creates queues with dedicated threads, so the member keeps running while the thread pool is blocked.
-    /// An unexpected exception in these queues stops the member, and <see cref="IRaftObserver.Failed"/> receives it.
+    /// Creates queues with dedicated threads, so the member keeps running during thread pool starvation. An unhandled exception on a queue
+    /// stops the member and is reported to <see cref="IRaftObserver.Failed"/>.
     /// </summary>
-    /// <param name="id">The id of the member, for the names of the threads.</param>
+    /// <param name="id">The member's id, used in thread names.</param>
     /// <returns>New work queues.</returns>
     public static RaftWorkQueues OfThreads(ulong id) =>
         new(
@@ -59,10 +61,10 @@ public sealed class RaftWorkQueues : IAsyncDisposable
         );
 
     /// <summary>
-    /// Closes all queues that implement <see cref="IAsyncDisposable"/>. The owner of the member closes the disk after this, so no work may
-    /// still use it.
+    /// Closes all queues that implement <see cref="IAsyncDisposable"/> and waits for them to drain, so that the storage can be closed
+    /// safely.
     /// </summary>
-    /// <returns>A task that completes when these queues are idle. Do not await it inside a queue.</returns>
+    /// <returns>A task that completes when the queues are idle. Do not await it from a work item.</returns>
     public async ValueTask DisposeAsync()
     {
         foreach (IAsyncDisposable workQueue in All.OfType<IAsyncDisposable>())
@@ -71,7 +73,7 @@ public sealed class RaftWorkQueues : IAsyncDisposable
         }
     }
 
-    /// <summary>Passes unhandled exceptions on real threads to the member. Otherwise they would end the process.</summary>
+    /// <summary>Routes unhandled exceptions on dedicated threads to the member, so that they don't crash the process.</summary>
     internal void ReportUnhandledTo(Action<Exception> receiver)
     {
         foreach (RaftWorkQueue workQueue in All.OfType<RaftWorkQueue>())

@@ -1,20 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>What a member does while its disk is slow. Only the decide queue uses this class.</summary>
+/// <summary>Adapts elections and leadership to a slow local disk. Used only on the decide queue.</summary>
 internal sealed class SlowDiskRules(RaftNode node, RawNode core)
 {
-    // The candidate stores its vote, and then the voters store theirs. One of them can wait for an earlier write.
+    // One write for the candidate's vote, one for the voters', and one that may be queued ahead of either.
     private const int WritesOfElection = 3;
 
-    // This leaves a margin to the limit of the leader. So two members with similar disks do not take turns.
+    // Hold successors to a stricter limit than the leader, so that leadership does not flap between members with similar disks.
     private const int ProbesInElectionTimeout = 4;
 
     private long? _probed;
     private ulong _term = core.Term;
     private long _termStarted = node.Time.GetTimestamp();
 
-    /// <summary>Returns whether the election timer must wait. If each write took longer than its timeout, no election would end.</summary>
+    /// <summary>
+    /// Returns whether to pause the election timer. Otherwise, no election could finish when writes take longer than the timeout.
+    /// </summary>
     public bool DelaysElection()
     {
         if (_term != core.Term)
@@ -33,7 +35,7 @@ internal sealed class SlowDiskRules(RaftNode node, RawNode core)
             || (writeTime > node.Deciding.TickInterval && node.Time.GetElapsedTime(_termStarted) < WritesOfElection * writeTime);
     }
 
-    /// <summary>Removes the probe from a heartbeat if this disk is slow, too. The flush could be fast by chance.</summary>
+    /// <summary>Strips the probe from a heartbeat if the local disk is also slow, since a single flush could be fast by chance.</summary>
     public RaftMessage WithoutUselessProbe(in RaftMessage message) =>
         message is { Type: MessageType.MsgHeartbeat, RejectHint: > 0 }
         && node.OldestWriteAge > node.ElectionTimeout / ProbesInElectionTimeout
@@ -43,7 +45,7 @@ internal sealed class SlowDiskRules(RaftNode node, RawNode core)
             }
             : message;
 
-    /// <summary>Transfers the leadership if a write has waited for an election timeout, and the disks of a quorum are much faster.</summary>
+    /// <summary>Transfers leadership if a write has been pending for an election timeout and a quorum has much faster disks.</summary>
     public void CheckLeader()
     {
         TimeSpan timeout = node.ElectionTimeout;

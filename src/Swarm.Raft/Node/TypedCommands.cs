@@ -4,7 +4,7 @@ using System.ComponentModel;
 namespace Swarm.Raft.Internal;
 
 /// <summary>Exposes the serializer of a <see cref="RaftStateMachine{TCommand, TResult}"/>. Thread-safe.</summary>
-/// <remarks>Only for other Swarm packages.</remarks>
+/// <remarks>Intended for use by other Swarm packages only.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TypedCommands
 {

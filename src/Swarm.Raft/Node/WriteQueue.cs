@@ -3,9 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Raft;
 
-/// <summary>
-/// The write queue: writes everything that is waiting as one batch. Messages that depend on this data are sent when it is durable.
-/// </summary>
+/// <summary>Persists all pending writes as one batch, then sends the messages that depend on them.</summary>
 internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage storage)
 {
     private readonly Lock _gate = new();
@@ -18,7 +16,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
     private long? _writingSince;
     private TimeSpan _lastWriteTime;
 
-    /// <summary>Gets the time since which the oldest unfinished write has waited. Zero if there is none. Thread-safe.</summary>
+    /// <summary>Gets the age of the oldest pending write, or zero if there is none. Thread-safe.</summary>
     internal TimeSpan OldestAge
     {
         get
@@ -30,7 +28,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         }
     }
 
-    /// <summary>Gets the time that the last write with a flush took, including its wait. Thread-safe.</summary>
+    /// <summary>Gets the duration of the last flushed write, including queuing time. Thread-safe.</summary>
     internal TimeSpan LastWriteTime
     {
         get
@@ -59,7 +57,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         node.WorkQueues.Writing.Post(Write);
     }
 
-    /// <summary>Lets the storage delete the entries before an index, after the next write.</summary>
+    /// <summary>Schedules compaction up to the given index, after the next write.</summary>
     internal void PostCompaction(ulong keepFrom)
     {
         lock (_gate)
@@ -79,7 +77,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
             int now = CountToNextSnapshot();
             if (now == 0 && _toWrite.Count > 0)
             {
-                // The batches wait for the program, not for the disk.
+                // These batches are waiting for the state machine, so don't count the time against the disk.
                 _waitingSince = null;
                 return;
             }
@@ -106,7 +104,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or RaftStateException)
         {
-            // The content of the disk is unknown now, so no message can depend on it.
+            // The on-disk state is now unknown, so no dependent messages can be sent.
             node.Stop(e);
         }
 
@@ -123,7 +121,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         _writing.Clear();
     }
 
-    // A new snapshot deletes the previous one. So the program must first read the previous snapshot. The batches after it wait until then.
+    // Installing a snapshot deletes the previous one, so hold it and later batches back until the previous one has been restored.
     private int CountToNextSnapshot()
     {
         for (int i = 0; i < _toWrite.Count; i++)
@@ -144,7 +142,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         return _toWrite.Count;
     }
 
-    /// <summary>Continues after the program has read a snapshot from the leader.</summary>
+    /// <summary>Resumes writing after the state machine has restored a snapshot.</summary>
     internal void OnRestored()
     {
         lock (_gate)
@@ -168,8 +166,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         {
             if (batches[i].Snapshot is { } snapshot)
             {
-                // First write everything before the snapshot. Then the snapshot replaces the log. The entries and the hard state of its own
-                // batch follow.
+                // Write the earlier batches before the snapshot replaces the log. This batch's entries and hard state come afterward.
                 WriteRun(batches[from..i]);
                 storage.InstallSnapshot(snapshot, batches[i].HardState);
                 node.Applying.Post(new ApplyWork { Restore = snapshot });

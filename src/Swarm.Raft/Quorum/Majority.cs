@@ -3,19 +3,17 @@ using System.ComponentModel;
 
 namespace Swarm.Raft.Internal;
 
-/// <summary>
-/// Calculates the decisions of a majority of voters. A joint configuration needs a majority of each half (paper §5.2, §5.3, §6).
-/// </summary>
+/// <summary>Computes quorum decisions. A joint configuration needs a majority in each half (paper §5.2, §5.3, §6).</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Majority
 {
     private const int OnStack = 16;
 
-    /// <summary>Gets the highest index that a majority of both halves has reached. A half without voters sets no limit.</summary>
+    /// <summary>Returns the highest index reached by a majority in each half. An empty half is ignored.</summary>
     internal static ulong Reached(ConfState configuration, Func<ulong, ulong> reached) =>
         Math.Min(Reached(configuration.Incoming, reached), Reached(configuration.Outgoing, reached));
 
-    /// <summary>Gets the result of a vote from the vote of each voter; null for a voter that did not respond.</summary>
+    /// <summary>Tallies a vote. The callback returns each voter's answer, or null if it has not responded.</summary>
     public static VoteResult Vote(ConfState configuration, Func<ulong, bool?> said)
     {
         VoteResult incoming = Vote(configuration.Incoming, said);
@@ -48,7 +46,7 @@ public static class Majority
 
         sorted.Sort();
 
-        // This value has n/2 + 1 of the n sorted values at or above it.
+        // At least n/2 + 1 of the n values are greater than or equal to this one.
         return sorted[voters.Length - ((voters.Length / 2) + 1)];
     }
 

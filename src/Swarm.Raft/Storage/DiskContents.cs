@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>Reads and checks the complete content of a directory. It changes nothing.</summary>
+/// <summary>Reads and validates a data directory without modifying it.</summary>
 internal sealed class DiskContents
 {
     private DiskContents() { }
 
-    /// <summary>The log; null if there is no log yet.</summary>
+    /// <summary>The log, or null if none exists yet.</summary>
     internal LogRecovery? Log { get; private init; }
 
     /// <summary>The usable snapshots, oldest first. The member starts from the last one.</summary>
@@ -27,7 +27,7 @@ internal sealed class DiskContents
         return contents;
     }
 
-    /// <summary>Creates the state with which a member starts.</summary>
+    /// <summary>Builds the member's initial state.</summary>
     internal RaftRecovery Recovery(LogIdentity identity)
     {
         if (Log is null)
@@ -102,7 +102,7 @@ internal sealed class DiskContents
         }
     }
 
-    // An older snapshot is also usable, if the log continues from its end.
+    // An older snapshot is still usable if the log contains all entries after it.
     private bool IsUsable(ulong index, ulong term, in SnapshotMark mark)
     {
         LogReplay replay = Log!.Replay;

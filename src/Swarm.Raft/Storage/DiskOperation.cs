@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>An operation on a disk.</summary>
+/// <summary>A disk operation.</summary>
 public enum DiskOperation
 {
     /// <summary>Opens an existing file.</summary>
@@ -16,7 +16,7 @@ public enum DiskOperation
     /// <summary>Writes to a file.</summary>
     Write,
 
-    /// <summary>Makes the content of a file durable.</summary>
+    /// <summary>Flushes a file to disk.</summary>
     Flush,
 
     /// <summary>Changes the length of a file.</summary>
@@ -28,15 +28,15 @@ public enum DiskOperation
     /// <summary>Deletes a file.</summary>
     Delete,
 
-    /// <summary>Lists the files of a directory.</summary>
+    /// <summary>Lists the files in a directory.</summary>
     List,
 
-    /// <summary>Makes the file names in a directory durable.</summary>
+    /// <summary>Flushes a directory's entries to disk.</summary>
     SyncDirectory,
 
     /// <summary>Locks a directory.</summary>
     Lock,
 
-    /// <summary>Encrypts data before it is written. This does not use the disk, but a failure stops the log like a failed write.</summary>
+    /// <summary>Encrypts data before writing it. No I/O is involved, but a failure stops the log just as a failed write does.</summary>
     Encrypt,
 }

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The disk does not contain the data that was written: a durable record is damaged, or a file is missing. The member must not start with
-/// this data, because it could have lost a vote or an acknowledged entry.
+/// The exception thrown when a durable record is corrupt or a file is missing. The member must not start from this data, because it may
+/// have lost a vote or an acknowledged entry.
 /// </summary>
 public sealed class LogCorruptedException : IOException
 {
@@ -11,15 +11,15 @@ public sealed class LogCorruptedException : IOException
         "Do not change the files. If the other members are a healthy majority, remove this member from the group, delete its directory, "
         + "and add it again. No data is lost then. Otherwise restore a backup into a new group.";
 
-    /// <summary>Creates the exception for <see cref="LogProblem.Damaged"/>.</summary>
-    /// <param name="offset">The position in the file, in bytes.</param>
-    /// <param name="finding">The damage at this position.</param>
+    /// <summary>Initializes a new instance for <see cref="LogProblem.Damaged"/>.</summary>
+    /// <param name="offset">The byte offset in the file.</param>
+    /// <param name="finding">A description of the corruption.</param>
     public LogCorruptedException(string file, long offset, string finding, Exception? innerException = null)
         : this(file, offset, finding, LogProblem.Damaged, RestoreOrRejoin, innerException) { }
 
-    /// <summary>Creates the exception for any problem.</summary>
-    /// <param name="offset">The position in the file, in bytes.</param>
-    /// <param name="finding">What is wrong at this position.</param>
+    /// <summary>Initializes a new instance with the given problem and remedy.</summary>
+    /// <param name="offset">The byte offset in the file.</param>
+    /// <param name="finding">A description of the problem.</param>
     /// <param name="problem">The kind of problem.</param>
     /// <param name="remedy">What the operator must do.</param>
     public LogCorruptedException(
@@ -41,18 +41,18 @@ public sealed class LogCorruptedException : IOException
     /// <summary>Gets the kind of problem.</summary>
     public LogProblem Problem { get; }
 
-    /// <summary>Gets the file.</summary>
+    /// <summary>Gets the path of the affected file.</summary>
     public string File { get; }
 
-    /// <summary>Gets the position in the file, in bytes.</summary>
+    /// <summary>Gets the byte offset of the problem in the file.</summary>
     public long Offset { get; }
 
-    /// <summary>Gets the damage at this position.</summary>
+    /// <summary>Gets a description of the problem.</summary>
     public string Finding { get; }
 
     /// <summary>
-    /// Gets whether <see cref="RaftDisk.BeginRepair"/> is the cure. False if the files are intact, but belong to another member or to a
-    /// newer version.
+    /// Gets whether <see cref="RaftDisk.BeginRepair"/> can fix the problem. It cannot if the files are intact but belong to another member
+    /// or a newer version.
     /// </summary>
     public bool CanRepair => Problem == LogProblem.Damaged;
 }

@@ -2,8 +2,9 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The disk failed. After a failed write or flush, the log rejects all further calls, because the content of the disk is unknown. A second
-/// flush that succeeds proves nothing. The member must stop and acknowledge nothing more. Remove the cause, then start the member again.
+/// The exception thrown when a disk operation fails. After a failed write or flush, the log rejects all further calls, because even a
+/// successful retry would not prove what is on disk. The member must stop without acknowledging anything further. Fix the cause, then
+/// restart it.
 /// </summary>
 public sealed class LogIOException : IOException
 {
@@ -11,12 +12,12 @@ public sealed class LogIOException : IOException
     private const int NoSpace = 28;
     private const int QuotaExceeded = 122;
 
-    /// <summary>Creates the exception.</summary>
+    /// <summary>Initializes the exception for a failed operation.</summary>
     /// <param name="operation">The operation that failed.</param>
     /// <param name="file">The file or directory.</param>
-    /// <param name="offset">The position in the file, in bytes; 0 if the operation has no position.</param>
-    /// <param name="reason">The error message of the system.</param>
-    /// <param name="errorNumber">The error number of the system (errno); 0 if it is unknown.</param>
+    /// <param name="offset">The byte offset in the file, or 0 if not applicable.</param>
+    /// <param name="reason">The system error message.</param>
+    /// <param name="errorNumber">The system error number (errno), or 0 if unknown.</param>
     public LogIOException(
         DiskOperation operation,
         string file,
@@ -40,16 +41,16 @@ public sealed class LogIOException : IOException
     /// <summary>Gets the file or directory.</summary>
     public string File { get; }
 
-    /// <summary>Gets the position in the file, in bytes; 0 if the operation has no position.</summary>
+    /// <summary>Gets the byte offset in the file, or 0 if not applicable.</summary>
     public long Offset { get; }
 
-    /// <summary>Gets the error message of the system, for example "No space left on device".</summary>
+    /// <summary>Gets the system error message, such as "No space left on device".</summary>
     public string Reason { get; }
 
-    /// <summary>Gets the error number of the system (errno), for example 28 for ENOSPC and 5 for EIO; 0 if it is unknown.</summary>
+    /// <summary>Gets the system error number (errno), such as 28 for ENOSPC or 5 for EIO, or 0 if unknown.</summary>
     public int ErrorNumber { get; }
 
-    /// <summary>Gets whether the disk or a quota is full. Free some space before you start the member again.</summary>
+    /// <summary>Gets whether the disk is full or a quota was exceeded. Free up space before restarting the member.</summary>
     public bool IsDiskFull => ErrorNumber is NoSpace or QuotaExceeded;
 
     /// <summary>Gets whether the file does not exist.</summary>

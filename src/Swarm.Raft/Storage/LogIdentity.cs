@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>The owner of a log. It is written into the log once, so that the use of a wrong directory is detected.</summary>
-/// <param name="Group">The name of the group: any text of up to 256 characters.</param>
-/// <param name="Member">The id of the member (<see cref="RaftOptions.Id"/>); not 0.</param>
+/// <summary>Identifies the member that owns a log. It is stored in the log to detect use of the wrong directory.</summary>
+/// <param name="Group">The group name, up to 256 characters long.</param>
+/// <param name="Member">The nonzero member id (<see cref="RaftOptions.Id"/>).</param>
 public sealed record LogIdentity(string Group, ulong Member);

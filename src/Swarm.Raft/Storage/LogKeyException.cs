@@ -2,13 +2,14 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The data on the disk is encrypted with a key that the cipher does not have. Nothing is damaged. Add the missing key to the cipher.
+/// The exception thrown when stored data is encrypted with a key that the cipher does not have. The data is intact; add the missing key to
+/// read it.
 /// </summary>
 public sealed class LogKeyException : IOException
 {
-    /// <summary>Creates the exception.</summary>
-    /// <param name="offset">The position in the file, in bytes.</param>
-    /// <param name="keyId">The id of the missing key; 0 if the data is not encrypted.</param>
+    /// <summary>Initializes the exception for a missing key.</summary>
+    /// <param name="offset">The byte offset in the file.</param>
+    /// <param name="keyId">The id of the missing key, or 0 if the data is not encrypted.</param>
     public LogKeyException(string file, long offset, uint keyId)
         : base(
             keyId == 0
@@ -22,12 +23,12 @@ public sealed class LogKeyException : IOException
         KeyId = keyId;
     }
 
-    /// <summary>Gets the file.</summary>
+    /// <summary>Gets the path of the affected file.</summary>
     public string File { get; }
 
-    /// <summary>Gets the position in the file, in bytes.</summary>
+    /// <summary>Gets the byte offset in the file.</summary>
     public long Offset { get; }
 
-    /// <summary>Gets the id of the missing key; 0 if the data is not encrypted.</summary>
+    /// <summary>Gets the id of the missing key, or 0 if the data is not encrypted.</summary>
     public uint KeyId { get; }
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>The reason why a member must not start with the content of a directory.</summary>
+/// <summary>The reason that a member cannot start from a data directory.</summary>
 public enum LogProblem
 {
-    /// <summary>A durable record is damaged, or a file is missing. The other members can repair the log.</summary>
+    /// <summary>A durable record is corrupt, or a file is missing. The log can be repaired from the other members.</summary>
     Damaged,
 
     /// <summary>The directory belongs to another member or to another group.</summary>

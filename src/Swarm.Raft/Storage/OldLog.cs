@@ -6,12 +6,14 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Internal;
 
-/// <summary>A directory in <c>old-logs</c> that keeps a log which its member no longer uses. Not thread-safe. Only for other Swarm packages.</summary>
-/// <remarks>It is complete when it has the file <c>reason.txt</c>. After an interruption, the next object continues with the same directory.</remarks>
+/// <summary>Archives a discarded log under <c>old-logs</c>. Not thread-safe. Intended for use by other Swarm packages only.</summary>
+/// <remarks>
+/// An archive is complete once it contains <c>reason.txt</c>. If archiving is interrupted, the next instance resumes in the same directory.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OldLog
 {
-    /// <summary>The name of the directory with all old logs.</summary>
+    /// <summary>The name of the directory that holds archived logs.</summary>
     public const string ParentName = "old-logs";
 
     private const string ReasonName = "reason.txt";
@@ -24,11 +26,11 @@ public sealed class OldLog
     private readonly bool _isComplete;
 
     /// <summary>
-    /// Selects the first free directory. If all are used, it empties the last one. If the log has no files, an earlier attempt may have moved
-    /// them. Then it selects the directory of that attempt, and does not change it.
+    /// Selects the first unused archive directory, or empties the last if all are taken. If the log has no files, an earlier attempt may
+    /// have moved them, so that attempt's directory is selected and left unchanged.
     /// </summary>
     /// <param name="parent">The directory that contains <c>old-logs</c>.</param>
-    /// <param name="subdirectory">The place of the files of the log, in the parent and in the new directory. Can be empty.</param>
+    /// <param name="subdirectory">The log's path relative to both the parent and the archive directory. Can be empty.</param>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public OldLog(IBlockFileSystem files, string parent, string subdirectory)
     {
@@ -60,12 +62,12 @@ public sealed class OldLog
         files.CreateDirectory(_logPath);
     }
 
-    /// <summary>Gets the directory.</summary>
+    /// <summary>Gets the archive directory.</summary>
     public string Path { get; }
 
     private string ReasonPath => System.IO.Path.Combine(Path, ReasonName);
 
-    /// <summary>Copies a file that belongs to the log, if it exists. A copy of an earlier attempt is kept, too.</summary>
+    /// <summary>Copies a related file into the archive, if it exists. A copy made by an earlier attempt is preserved.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void Copy(string file)
     {
@@ -83,7 +85,7 @@ public sealed class OldLog
         Copy(file, copy);
     }
 
-    /// <summary>Copies the files of a closed log into the directory, and completes it.</summary>
+    /// <summary>Copies a closed log into the archive and marks the archive complete.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void CopyLog(string directory, string reason)
     {
@@ -91,7 +93,10 @@ public sealed class OldLog
         Complete(directory, reason);
     }
 
-    /// <summary>Moves the files of a closed log into the directory, and completes it. What remains is damaged, and never looks like a new log.</summary>
+    /// <summary>
+    /// Moves a closed log into the archive and marks the archive complete. The source directory is flagged as corrupt, so it cannot be
+    /// mistaken for a new log.
+    /// </summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void Move(string directory, string reason)
     {
@@ -102,7 +107,7 @@ public sealed class OldLog
         Complete(directory, reason);
     }
 
-    /// <summary>Lets a directory count as new, after <see cref="Move"/>.</summary>
+    /// <summary>Resets a directory after <see cref="Move"/>, so that it is treated as new.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public void Clear(string directory)
     {
@@ -126,7 +131,7 @@ public sealed class OldLog
     private static string GetPath(string parent, int number) =>
         System.IO.Path.Combine(parent, ParentName, number.ToString(CultureInfo.InvariantCulture));
 
-    // Two repairs write the same first record. With the same CRCs, a segment of the earlier log would pass as one of the later log.
+    // Every repair writes the same first record, so vary the CRC chain to keep an earlier log's segments from passing as the new log's.
     private uint GetNextChain(string directory)
     {
         LogEnd? end = LogEnd.Read(_files, directory);
@@ -143,12 +148,12 @@ public sealed class OldLog
             {
                 using IBlockFile file = _files.Open(System.IO.Path.Combine(directory, name), writable: false);
 
-                // The CRC of a header with its own CRC would be a constant.
+                // Exclude the header's CRC field, which would make the result constant.
                 chain = Crc32C.Append(chain, header.AsSpan(0, Math.Min(file.ReadAt(0, header), FileHeader.Size - sizeof(uint))));
             }
             catch (LogIOException)
             {
-                // A file that cannot be read must not prevent its own repair.
+                // An unreadable file must not block the repair.
             }
         }
 
@@ -172,7 +177,7 @@ public sealed class OldLog
     {
         if (!_isComplete)
         {
-            // With this position, a tool reads the files as far as they are intact.
+            // Store the start position, so that tools can read whatever part of the archive is intact.
             LogEnd.Start.Replace(_files, _logPath);
             _files.SyncDirectory(directory);
             Write(ReasonPath, file => file.WriteAt(0, Encoding.UTF8.GetBytes(reason + "\n")));

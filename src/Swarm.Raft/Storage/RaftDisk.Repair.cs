@@ -3,20 +3,22 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
-/// <content>The replacement of a damaged log.</content>
+/// <content>Corrupt log repair.</content>
 public sealed partial class RaftDisk
 {
     /// <summary>
-    /// Moves a damaged log into the subdirectory <c>old-logs</c>, and writes an empty one with <see cref="HardState.Repair"/>. Then call
-    /// <see cref="Open"/>, and start the member with its usual id. It receives the log from the other members, and votes only after that.
-    /// If this method is interrupted, <see cref="Open"/> reports damage again.
+    /// Moves a corrupt log to the <c>old-logs</c> subdirectory and replaces it with an empty log in the <see cref="HardState.Repair"/>
+    /// state. Afterward, call <see cref="Open"/> and start the member with its usual id. It does not vote until it has recovered the log
+    /// from its peers. If this method is interrupted, <see cref="Open"/> reports corruption again.
     /// </summary>
-    /// <remarks>Call it only if the other members can be a quorum. Otherwise the member waits for ever. Five old logs are kept: a further one
-    /// replaces the fifth.</remarks>
+    /// <remarks>
+    /// The other members must be able to form a quorum, or this member waits forever. Up to five old logs are kept, after which the fifth
+    /// is overwritten.
+    /// </remarks>
     /// <param name="options">The options, as for <see cref="Open"/>.</param>
     /// <param name="identity">The owner of the log.</param>
-    /// <param name="reason">The damage. It is stored beside the old files.</param>
-    /// <returns>The directory with the old files.</returns>
+    /// <param name="reason">A description of the corruption, saved alongside the old files.</param>
+    /// <returns>The directory that the old files were moved to.</returns>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
     public static string BeginRepair(RaftDiskOptions options, LogIdentity identity, string reason)
     {

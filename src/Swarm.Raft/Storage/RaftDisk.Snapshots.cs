@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <content>Snapshots, and the rotation of keys, which needs a new snapshot.</content>
+/// <content>Snapshots and key rotation.</content>
 public sealed partial class RaftDisk
 {
-    /// <summary>Opens a snapshot of a stopped member. This method is for tools.</summary>
+    /// <summary>Opens a stopped member's snapshot, for use by offline tools.</summary>
     /// <param name="options">The options, as for <see cref="Open"/>.</param>
-    /// <param name="snapshot">The snapshot. <see cref="Inspect"/> returns it.</param>
+    /// <param name="snapshot">The snapshot metadata returned by <see cref="Inspect"/>.</param>
     public static SnapshotReadStream OpenSnapshot(RaftDiskOptions options, SnapshotMetadata snapshot)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -16,12 +16,13 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Returns whether the program should create a snapshot now. This is the case if enough entries were applied since the last one
-    /// (<see cref="RaftDiskOptions.SnapshotEntries"/>, <see cref="RaftDiskOptions.SnapshotBytes"/>), or during a key rotation. It is never
-    /// the case while another snapshot is being written. After a snapshot of 1 MiB or more, the log must first grow by that size.
+    /// Returns whether the application should take a snapshot, because a threshold has been reached
+    /// (<see cref="RaftDiskOptions.SnapshotEntries"/>, <see cref="RaftDiskOptions.SnapshotBytes"/>) or a key rotation needs one. After a
+    /// snapshot of 1 MiB or more, the thresholds apply only once the log has grown by that size. Returns false while another snapshot is
+    /// being written.
     /// </summary>
-    /// <param name="applied">The last applied entry.</param>
-    /// <returns>True if a snapshot is due. Then call <see cref="BeginSnapshot"/>.</returns>
+    /// <param name="applied">The index of the last applied entry.</param>
+    /// <returns>True if the caller should call <see cref="BeginSnapshot"/>.</returns>
     public bool IsSnapshotDue(ulong applied)
     {
         ulong since = Volatile.Read(ref _marked);
@@ -46,12 +47,11 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Starts to write a snapshot of the program's own state, or a snapshot from the leader. Several snapshots can be written at the same
-    /// time.
+    /// Begins writing a snapshot, either taken locally or received from the leader. Several snapshots can be written concurrently.
     /// </summary>
-    /// <param name="metadata">The description of the snapshot. It must contain at least one entry.</param>
-    /// <returns>The stream for the content. Call <see cref="SnapshotWriteStream.Complete"/> at the end.</returns>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <param name="metadata">The snapshot metadata, with an index of at least 1.</param>
+    /// <returns>A stream for the content. Call <see cref="SnapshotWriteStream.Complete"/> when finished.</returns>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public SnapshotWriteStream BeginSnapshot(SnapshotMetadata metadata)
     {
         ArgumentNullException.ThrowIfNull(metadata);
@@ -61,15 +61,14 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Makes a snapshot of the program's own state the new start of the log. Older snapshots and entries are deleted, except some entries
-    /// for members that are slightly behind (<see cref="RaftDiskOptions.KeepEntries"/>,
-    /// <see cref="RaftDiskOptions.KeepBytes"/>). If the leader has sent a newer snapshot in the meantime, this snapshot is
-    /// deleted instead.
+    /// Compacts the log to a local snapshot. Older snapshots and entries are deleted, except for entries retained for lagging members
+    /// (<see cref="RaftDiskOptions.KeepEntries"/>, <see cref="RaftDiskOptions.KeepBytes"/>). If the leader has since sent a newer snapshot,
+    /// this one is discarded instead.
     /// </summary>
-    /// <param name="metadata">The description of a complete snapshot.</param>
-    /// <returns>The first entry that is kept. Pass it to <see cref="RawNode.Compact"/>.</returns>
-    /// <exception cref="ArgumentException">There is no such snapshot, or the log ends before it. Nothing changed.</exception>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <param name="metadata">The metadata of a completed snapshot.</param>
+    /// <returns>The first retained index. Pass it to <see cref="RawNode.Compact"/>.</returns>
+    /// <exception cref="ArgumentException">The snapshot does not exist or is beyond the end of the log. Nothing was changed.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public ulong UseSnapshot(SnapshotMetadata metadata)
     {
         ArgumentNullException.ThrowIfNull(metadata);
@@ -77,15 +76,15 @@ public sealed partial class RaftDisk
         return UseSnapshot(metadata, tail);
     }
 
-    /// <summary>Does the same as <see cref="UseSnapshot(SnapshotMetadata)"/>, but the program selects the first entry to keep.</summary>
-    /// <param name="metadata">The description of a complete snapshot.</param>
-    /// <param name="keepFrom">The first entry to keep; at most the entry after the snapshot.</param>
+    /// <summary>Like <see cref="UseSnapshot(SnapshotMetadata)"/>, but lets the caller choose which entries to retain.</summary>
+    /// <param name="metadata">The metadata of a completed snapshot.</param>
+    /// <param name="keepFrom">The first index to retain, capped at the snapshot index plus one.</param>
     /// <returns>
-    /// The first entry that is kept. It is higher than <paramref name="keepFrom"/> if earlier entries are already deleted, or during a key
-    /// rotation.
+    /// The first retained index, which can exceed <paramref name="keepFrom"/> during a key rotation or if earlier entries were already
+    /// deleted.
     /// </returns>
-    /// <exception cref="ArgumentException">There is no such snapshot, or the log ends before it. Nothing changed.</exception>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <exception cref="ArgumentException">The snapshot does not exist or is beyond the end of the log. Nothing was changed.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public ulong UseSnapshot(SnapshotMetadata metadata, ulong keepFrom)
     {
         ArgumentNullException.ThrowIfNull(metadata);
@@ -122,11 +121,9 @@ public sealed partial class RaftDisk
         return keepFrom;
     }
 
-    /// <summary>
-    /// Deletes a complete snapshot that is not needed, for example a snapshot from the leader that the member could not use.
-    /// </summary>
-    /// <param name="metadata">The description of the snapshot.</param>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <summary>Deletes a completed snapshot that is not needed, such as an obsolete one from the leader.</summary>
+    /// <param name="metadata">The snapshot metadata.</param>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public void DiscardSnapshot(SnapshotMetadata metadata)
     {
         ArgumentNullException.ThrowIfNull(metadata);
@@ -143,11 +140,11 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Opens the latest snapshot. The program can load its state from it, or send it to another member. It stays readable after a newer
-    /// snapshot replaces it.
+    /// Opens the latest snapshot, to restore from it or send it to another member. The stream stays readable after the snapshot is
+    /// superseded.
     /// </summary>
-    /// <returns>The snapshot; null if there is none.</returns>
-    /// <exception cref="LogCorruptedException">The snapshot is damaged.</exception>
+    /// <returns>The snapshot content, or null if there is no snapshot.</returns>
+    /// <exception cref="LogCorruptedException">The snapshot is corrupt.</exception>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public SnapshotReadStream? OpenSnapshot()
     {
@@ -167,11 +164,11 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Opens a complete snapshot, even if the log does not use it yet. It stays readable after a newer snapshot replaces it.
+    /// Opens a completed snapshot, even if the log does not reference it yet. The stream stays readable after the snapshot is superseded.
     /// </summary>
-    /// <param name="metadata">The description of the snapshot.</param>
-    /// <returns>The snapshot; null if it no longer exists.</returns>
-    /// <exception cref="LogCorruptedException">The snapshot is damaged.</exception>
+    /// <param name="metadata">The snapshot metadata.</param>
+    /// <returns>The snapshot content, or null if the snapshot no longer exists.</returns>
+    /// <exception cref="LogCorruptedException">The snapshot is corrupt.</exception>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public SnapshotReadStream? OpenSnapshot(SnapshotMetadata metadata)
     {
@@ -187,12 +184,12 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Starts a key rotation. Call this method when the cipher has a new current key, and after a start if <see cref="KeysInUse"/> returns
-    /// other keys. New data goes into a new segment. A snapshot is due immediately. When it is used
-    /// (<see cref="UseSnapshot(SnapshotMetadata)"/>), all data with older keys is deleted. When <see cref="KeysInUse"/> no longer returns a
-    /// key, you can remove this key from the cipher. If the program crashes during the rotation, no data is lost: call this method again.
+    /// Starts a key rotation. Call this after changing the cipher's current key, and at startup if <see cref="KeysInUse"/> includes older
+    /// keys. The log rolls to a new segment and a snapshot becomes due; passing it to <see cref="UseSnapshot(SnapshotMetadata)"/> deletes
+    /// all data encrypted with older keys. You can remove a key from the cipher once <see cref="KeysInUse"/> no longer lists it. If a crash
+    /// interrupts the rotation, no data is lost; call this method again.
     /// </summary>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public void Rotate()
     {
         ThrowIfStopped();
@@ -200,7 +197,7 @@ public sealed partial class RaftDisk
         {
             _log.Roll();
 
-            // Without entries, no snapshot is possible, and the earlier segments are already unnecessary.
+            // An empty log cannot be snapshotted, but its earlier segments are already obsolete.
             Volatile.Write(ref _rotateAt, _log.LastIndex > 0 ? _log.LastIndex : ulong.MaxValue);
             _hasUnused = true;
             DeleteUnused();
@@ -213,12 +210,11 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>
-    /// Gets all keys that encrypt data on the disk, sorted. This includes files that are being written, and files that will be deleted
-    /// soon. This method makes earlier deletions durable. Otherwise a deleted file could return after a power failure, and its key would be
-    /// needed again.
+    /// Returns the keys needed by files on disk, including those being written or awaiting deletion. Also makes earlier deletions durable,
+    /// so that a power failure cannot bring back a file whose key has been removed.
     /// </summary>
-    /// <returns>The key ids, as the cipher returned them.</returns>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <returns>The cipher's key ids, in ascending order.</returns>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public IReadOnlyList<uint> KeysInUse()
     {
         ThrowIfStopped();
@@ -239,10 +235,10 @@ public sealed partial class RaftDisk
         return keys;
     }
 
-    /// <summary>The last entry that a snapshot must contain to complete a key rotation; null if no rotation waits for a snapshot.</summary>
+    /// <summary>The index that a snapshot must reach to complete a key rotation, or null if no rotation is waiting for one.</summary>
     internal ulong? WaitsForSnapshotOf => _rotateAt == ulong.MaxValue ? null : _rotateAt;
 
-    /// <summary>Gets the latest complete snapshot that is not used yet and contains only committed entries; null for none.</summary>
+    /// <summary>Returns the latest completed but unused snapshot that covers only committed entries, if any.</summary>
     internal SnapshotMetadata? NewestUnused() => _snapshots.NewestReady(_log.HardState.Commit);
 
     private SnapshotFile FindComplete(SnapshotMetadata metadata) =>

@@ -2,14 +2,14 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Stores the log, the hard state and the snapshots of a member in a directory. <see cref="Write(in Ready)"/> and <see cref="Sync"/> write
-/// the work of a <see cref="RawNode"/>. <see cref="Open"/> returns the state for the next start.
-/// <para>This class has no thread, and waits only for the disk. Only one thread at a time can call the methods that write:
+/// Stores a member's log, hard state and snapshots in a directory. <see cref="Write(in Ready)"/> and <see cref="Sync"/> persist a
+/// <see cref="RawNode"/>'s output, and <see cref="Open"/> recovers it at startup.
+/// <para>This class starts no threads and blocks only on disk I/O. The write methods must not be called concurrently:
 /// <see cref="Write(in Ready)"/>, <see cref="Sync"/>, <see cref="Append"/>, <see cref="UseSnapshot(SnapshotMetadata)"/>,
-/// <see cref="DiscardSnapshot"/>, <see cref="Rotate"/>, <see cref="KeysInUse"/> and <see cref="Dispose"/>. All other members are
-/// thread-safe.</para>
-/// <para>After a failed write or flush of the log, all methods that write throw <see cref="LogIOException"/> permanently. Stop the member
-/// then, and start it again. Data that was not reported as durable was promised to no other member.</para>
+/// <see cref="DiscardSnapshot"/>, <see cref="Rotate"/>, <see cref="KeysInUse"/> and <see cref="Dispose"/>. Other members are thread-safe
+/// unless noted.</para>
+/// <para>Once a log write or flush fails, all further writes throw <see cref="LogIOException"/> and the member must be restarted. This is
+/// safe, because only durable data is ever acknowledged to peers.</para>
 /// </summary>
 public sealed partial class RaftDisk : IDisposable
 {
@@ -70,8 +70,8 @@ public sealed partial class RaftDisk : IDisposable
         _hasUnused = true;
         try
         {
-            // The data that was read is durable only now. Before, the log still needed the old snapshots: the record that replaces them
-            // could have been lost in a power failure.
+            // Delete leftovers only now that the recovered log is durable. Until then, a power failure could have lost the record that
+            // supersedes the old snapshots.
             foreach (string leftover in contents.Leftovers)
             {
                 files.Delete(leftover);
@@ -87,21 +87,21 @@ public sealed partial class RaftDisk : IDisposable
         }
     }
 
-    /// <summary>Gets the latest snapshot that the log uses; <see cref="SnapshotMetadata.None"/> if there is none.</summary>
+    /// <summary>Gets the latest snapshot used by the log, or <see cref="SnapshotMetadata.None"/> if there is none.</summary>
     public SnapshotMetadata Snapshot => _snapshots.Newest?.Metadata ?? SnapshotMetadata.None;
 
-    /// <summary>Gets the last written entry, durable or not. Only the thread that writes can read this property.</summary>
+    /// <summary>Gets the index of the last written entry, which may not be durable yet. Read this only on the writer thread.</summary>
     public ulong LastIndex => _log.LastIndex;
 
-    /// <summary>Gets the last written hard state, durable or not. Only the thread that writes can read this property.</summary>
+    /// <summary>Gets the last written hard state, which may not be durable yet. Read this only on the writer thread.</summary>
     public HardState HardState => _log.HardState;
 
-    /// <summary>Gets the error that stopped the log; null if there was none.</summary>
+    /// <summary>Gets the error that stopped the log, if any.</summary>
     public LogIOException? Failure => _failure;
 
     /// <summary>
-    /// Gets or sets the number of old snapshots to keep, in addition to the latest one: 0 to 100. The initial value is
-    /// <see cref="RaftDiskOptions.KeepOldSnapshots"/>. A new value is used from the next snapshot on. Thread-safe.
+    /// Gets or sets how many snapshots to keep besides the latest, from 0 to 100. The initial value is
+    /// <see cref="RaftDiskOptions.KeepOldSnapshots"/>, and changes take effect at the next snapshot. This property is thread-safe.
     /// </summary>
     /// <exception cref="ArgumentOutOfRangeException">The value is less than 0 or more than 100.</exception>
     public int KeepOldSnapshots
@@ -116,22 +116,20 @@ public sealed partial class RaftDisk : IDisposable
     }
 
     /// <summary>
-    /// Gets the size of all files in bytes, including prepared files and files that will be deleted soon. Only the thread that writes can
-    /// read this property.
+    /// Gets the total size in bytes of all files, including those preallocated or awaiting deletion. Read this only on the writer thread.
     /// </summary>
     internal long BytesOnDisk =>
         _log.Segments.Sum(s => s.Length) + _log.Preparer.Bytes + _snapshots.GetUsage().Bytes + _deletions.Bytes + LogEnd.Size;
 
-    /// <summary>
-    /// Opens or creates the directory of a member, and locks it. Reads and checks the complete log and the latest snapshot.
-    /// </summary>
+    /// <summary>Opens or creates a member's data directory, locks it, and verifies the entire log and the latest snapshot.</summary>
     /// <param name="options">The options. Do not change them after this call.</param>
-    /// <param name="identity">The expected owner of the log. A new log gets this owner.</param>
-    /// <param name="recovered">The content of the directory. The disk keeps no reference to it.</param>
-    /// <returns>The disk. Dispose it after use.</returns>
+    /// <param name="identity">The log's expected owner, or the owner to assign to a new log.</param>
+    /// <param name="recovered">Receives the recovered state. The disk keeps no reference to it.</param>
+    /// <returns>The opened disk, which the caller must dispose.</returns>
     /// <exception cref="ArgumentException">An option or the identity is out of range.</exception>
-    /// <exception cref="LogCorruptedException">The data is damaged. The message contains the file, the offset and what to do. Nothing was
-    /// changed.</exception>
+    /// <exception cref="LogCorruptedException">
+    /// The data is corrupt, and was left unchanged. The message gives the file, offset and remedy.
+    /// </exception>
     /// <exception cref="LogKeyException">The data is encrypted with a key that the cipher does not have. Nothing was changed.</exception>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
     public static RaftDisk Open(RaftDiskOptions options, LogIdentity identity, out RaftRecovery recovered)
@@ -161,10 +159,10 @@ public sealed partial class RaftDisk : IDisposable
         }
     }
 
-    /// <summary>Reads and checks the directory of a stopped member. It changes nothing. This method is for tools.</summary>
+    /// <summary>Reads and verifies a stopped member's directory without modifying it, for use by offline tools.</summary>
     /// <param name="options">The options, as for <see cref="Open"/>.</param>
-    /// <returns>The state with which the member would start.</returns>
-    /// <exception cref="LogCorruptedException">The data is damaged, or there is no log.</exception>
+    /// <returns>The state that the member would start from.</returns>
+    /// <exception cref="LogCorruptedException">The data is corrupt, or there is no log.</exception>
     /// <exception cref="LogKeyException">The data is encrypted with a key that the cipher does not have.</exception>
     /// <exception cref="LogIOException">The disk failed, or the directory is in use.</exception>
     public static RaftRecovery Inspect(RaftDiskOptions options)
@@ -188,13 +186,13 @@ public sealed partial class RaftDisk : IDisposable
     }
 
     /// <summary>
-    /// Writes the data of a <see cref="Ready"/> in the right order: a snapshot from the leader, the entries, the hard state. A snapshot
-    /// replaces the log. Before this call, it must be complete (<see cref="BeginSnapshot"/>). The data is durable after <see cref="Sync"/>.
-    /// You can write several times before one <see cref="Sync"/>.
+    /// Writes a <see cref="Ready"/>'s snapshot, entries and hard state, in that order. A snapshot replaces the log, and its content must
+    /// already have been written (see <see cref="BeginSnapshot"/>). Call <see cref="Sync"/> to make the data durable; one
+    /// <see cref="Sync"/> can cover several writes.
     /// </summary>
-    /// <param name="ready">The result of <see cref="RawNode.TakeReady"/>. Its entries are not kept.</param>
-    /// <exception cref="ArgumentException">The data does not match the log. Nothing was written.</exception>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <param name="ready">The result of <see cref="RawNode.TakeReady"/>. No reference to its entries is kept.</param>
+    /// <exception cref="ArgumentException">The data is inconsistent with the log. Nothing was written.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public void Write(in Ready ready)
     {
         if (ready.Snapshot is { } snapshot)
@@ -206,14 +204,13 @@ public sealed partial class RaftDisk : IDisposable
     }
 
     /// <summary>
-    /// Writes entries, and then a hard state. The entries replace all old entries with the same or a higher index. The data is durable
-    /// after <see cref="Sync"/>.
+    /// Writes entries and then a hard state, replacing any entries at the same or a higher index. Call <see cref="Sync"/> to make the data
+    /// durable.
     /// </summary>
-    /// <param name="entries">The entries, in order and without gaps. The first one can be at most the entry after the end of the log. They
-    /// are not kept.</param>
-    /// <param name="hardState">The new hard state. Null: no change.</param>
-    /// <exception cref="ArgumentException">The data does not match the log. Nothing was written.</exception>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <param name="entries">Consecutive entries that overlap or directly follow the log. No reference to them is kept.</param>
+    /// <param name="hardState">The new hard state, or null if unchanged.</param>
+    /// <exception cref="ArgumentException">The data is inconsistent with the log. Nothing was written.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public void Write(ReadOnlySpan<LogEntry> entries, HardState? hardState)
     {
         ThrowIfStopped();
@@ -242,11 +239,10 @@ public sealed partial class RaftDisk : IDisposable
         _sizes.Put(entries);
     }
 
-    /// <summary>
-    /// Makes all written data durable, with one write and one flush for any amount of data. Does nothing if there is no new data.
-    /// </summary>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier. The data since the last call may be durable or
-    /// not.</exception>
+    /// <summary>Makes all pending data durable with a single write and flush. Does nothing if there is no new data.</summary>
+    /// <exception cref="LogIOException">
+    /// The disk failed during this call or an earlier one. Data written since the last sync may or may not be durable.
+    /// </exception>
     public void Sync()
     {
         ThrowIfStopped();
@@ -262,12 +258,10 @@ public sealed partial class RaftDisk : IDisposable
         }
     }
 
-    /// <summary>
-    /// Writes the data of a <see cref="Ready"/>. On return it is durable, if this is necessary (<see cref="Ready.MustSync"/>).
-    /// </summary>
+    /// <summary>Writes a <see cref="Ready"/> and flushes it if required (see <see cref="Ready.MustSync"/>).</summary>
     /// <param name="ready">The result of <see cref="RawNode.TakeReady"/>.</param>
-    /// <exception cref="ArgumentException">The data does not match the log. Nothing was written.</exception>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <exception cref="ArgumentException">The data is inconsistent with the log. Nothing was written.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public void Append(in Ready ready)
     {
         Write(ready);
@@ -281,12 +275,11 @@ public sealed partial class RaftDisk : IDisposable
     internal bool HasPendingMaintenance => _log.Preparer.Bytes != _log.Preparer.TargetBytes || _deletions.Count > 0;
 
     /// <summary>
-    /// Does a small amount of maintenance: it deletes one unnecessary file, or prepares up to 1 MiB of the next segment. Call this method
-    /// from any thread when there is time. Without these calls, the methods that write do this work when it is necessary. Then they take
-    /// longer.
+    /// Performs one maintenance step: deleting an obsolete file or preallocating up to 1 MiB of the next segment. Call this in the
+    /// background, from any thread. Otherwise, writes do this work on demand and take longer.
     /// </summary>
     /// <returns>True if there is more work to do.</returns>
-    /// <exception cref="LogIOException">The disk failed, in this call or earlier.</exception>
+    /// <exception cref="LogIOException">The disk failed during this call or an earlier one.</exception>
     public bool Maintain()
     {
         ThrowIfStopped();
@@ -302,7 +295,7 @@ public sealed partial class RaftDisk : IDisposable
         }
     }
 
-    /// <summary>Closes the log, if no error stopped it, and unlocks the directory.</summary>
+    /// <summary>Closes the log, cleanly unless it has failed, and unlocks the directory.</summary>
     public void Dispose()
     {
         if (_disposed)
@@ -320,7 +313,7 @@ public sealed partial class RaftDisk : IDisposable
         }
         catch (LogIOException e)
         {
-            // All acknowledged data is durable. Only the record that marks a normal end is missing.
+            // All acknowledged data is durable. Only the clean shutdown marker is missing.
             Stop(e);
         }
         finally
@@ -416,7 +409,7 @@ public sealed partial class RaftDisk : IDisposable
 /// <summary>A cipher that does not encrypt. Only checksums and file permissions protect the records.</summary>
 internal sealed class NoCipher : ILogCipher
 {
-    /// <summary>The only instance. It has no state.</summary>
+    /// <summary>The singleton instance.</summary>
     public static readonly NoCipher Instance = new();
 
     private NoCipher() { }

@@ -4,8 +4,7 @@ using System.ComponentModel;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Options for the files of a member. They are read once, when the <see cref="RaftDisk"/> is opened. They can be different at the next
-/// start.
+/// Storage options for a member. They are read once, when the <see cref="RaftDisk"/> is opened, and can change between runs.
 /// </summary>
 public sealed class RaftDiskOptions
 {
@@ -13,70 +12,70 @@ public sealed class RaftDiskOptions
     internal const int MinSegmentBytes = 64 * 1024;
 
     /// <summary>The maximum number of old snapshots to keep: 100.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int MaxKeepOldSnapshots = 100;
 
     private const int MaxSegmentBytes = 1024 * 1024 * 1024;
 
-    /// <summary>Gets or sets the directory of the member. It is created if it does not exist. It must contain no other files.</summary>
+    /// <summary>Gets or sets the member's data directory. It is created if needed, and must contain no other files.</summary>
     public string Directory { get; set; } = "";
 
-    /// <summary>Gets or sets the cipher that encrypts and decrypts the data. Null by default: no encryption. The caller disposes it.</summary>
+    /// <summary>
+    /// Gets or sets the cipher for data at rest, or null (the default) for no encryption. The caller is responsible for disposing it.
+    /// </summary>
     public ILogCipher? Cipher { get; set; }
 
-    /// <summary>Gets or sets the file system that contains <see cref="Directory"/>. Default: the files of this machine.</summary>
+    /// <summary>Gets or sets the file system that contains <see cref="Directory"/>. The default is the local file system.</summary>
     public IBlockFileSystem FileSystem { get; set; } = SystemBlockFileSystem.Instance;
 
     /// <summary>
-    /// Gets or sets the size of a log segment in bytes: 64 KiB to 1 GiB, 64 MiB by default. At least two segments are on the disk: one in
-    /// use and one prepared. A segment is larger if it contains a single larger record.
+    /// Gets or sets the log segment size in bytes, from 64 KiB to 1 GiB. The default is 64 MiB. Allow space for at least two segments, one
+    /// active and one preallocated. A segment grows if needed to fit a single oversized record.
     /// </summary>
     public int SegmentBytes { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Gets or sets the maximum size to which segments grow while the log is long, in bytes. Each new segment then has half the size of all
-    /// earlier segments together. So a member that writes much creates fewer segments. 0 by default: all segments have
-    /// <see cref="SegmentBytes"/>.
+    /// Gets or sets the maximum size, in bytes, that segments grow to under heavy write load. To reduce the number of files, each new
+    /// segment is half the combined size of the earlier ones. The default is 0, which keeps all segments at <see cref="SegmentBytes"/>.
     /// </summary>
     public int SegmentBytesWhenBusy { get; set; }
 
-    /// <summary>Gets or sets the number of applied entries after which a snapshot is due: 10,000 by default, at least 1.</summary>
+    /// <summary>Gets or sets the number of applied entries that triggers a snapshot. Must be at least 1. The default is 10,000.</summary>
     public int SnapshotEntries { get; set; } = 10_000;
 
     /// <summary>
-    /// Gets or sets the size of the applied entries after which a snapshot is due, in bytes, if this limit is reached first: 64 MiB by
-    /// default, at least 1.
+    /// Gets or sets the total size of applied entries, in bytes, that triggers a snapshot regardless of their number. Must be at least 1.
+    /// The default is 64 MiB.
     /// </summary>
     public long SnapshotBytes { get; set; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Gets or sets the maximum number of entries that are kept before a snapshot, for members that are slightly behind: 500 by default, at
-    /// least 0.
+    /// Gets or sets the maximum number of pre-snapshot entries retained for lagging members. Must not be negative. The default is 500.
     /// </summary>
     public int KeepEntries { get; set; } = 500;
 
     /// <summary>
-    /// Gets or sets the maximum size of the entries that are kept before a snapshot, in bytes: 32 MiB by default, at least 0.
+    /// Gets or sets the maximum total size of retained pre-snapshot entries, in bytes. Must not be negative. The default is 32 MiB.
     /// </summary>
     public long KeepBytes { get; set; } = 32 * 1024 * 1024;
 
     /// <summary>
-    /// Gets or sets the number of old snapshots to keep, in addition to the latest one: 0 by default, up to 100. The log since the oldest
-    /// snapshot is also kept. So an older snapshot can replace a damaged latest snapshot.
+    /// Gets or sets how many snapshots to keep besides the latest, up to 100. The log is retained back to the oldest, so that recovery can
+    /// fall back to an older snapshot if the latest is corrupt. The default is 0.
     /// </summary>
     public int KeepOldSnapshots { get; set; }
 
     /// <summary>
-    /// Gets or sets whether a log is opened although its entries after the last snapshot end in a damaged or missing part of the last segment.
-    /// False by default. <b>Acknowledged writes and votes can be lost.</b> So use it only before
-    /// <see cref="RaftInitialState.ForceNewGroup"/>, if no other member has the log.
+    /// Gets or sets whether to open a log whose last segment has a corrupt or missing tail after the latest snapshot. The default is false.
+    /// <b>Acknowledged writes and votes can be lost</b>, so enable this only before <see cref="RaftInitialState.ForceNewGroup"/>, when no
+    /// other member has the log.
     /// </summary>
     public bool AcceptsLostEnd { get; set; }
 
     /// <summary>
-    /// Creates options for a member in a small program: segments of 512 KiB (up to 16 MiB while much is written), a snapshot after 1 MiB,
-    /// and 256 KiB of entries for members that are slightly behind.
+    /// Creates options for a small footprint: 512 KiB segments (up to 16 MiB under load), a snapshot every 1 MiB, and 256 KiB of entries
+    /// retained for lagging members.
     /// </summary>
     public static RaftDiskOptions Embedded(string directory) =>
         new()
@@ -88,8 +87,8 @@ public sealed class RaftDiskOptions
             KeepBytes = 256 * 1024,
         };
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {
         if (string.IsNullOrEmpty(Directory))

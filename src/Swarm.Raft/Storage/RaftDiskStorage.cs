@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Connects a <see cref="RaftDisk"/> with a <see cref="RaftNode"/>. The caller disposes the disk, after the member. A separate work queue
-/// can do the maintenance (<see cref="RaftDisk.Maintain"/>), so that the log never waits for it.
+/// Adapts a <see cref="RaftDisk"/> for use by a <see cref="RaftNode"/>, optionally running <see cref="RaftDisk.Maintain"/> on a separate
+/// queue to keep it off the write path. The caller must dispose the disk after disposing the member.
 /// </summary>
 public sealed class RaftDiskStorage : IRaftStorage
 {
@@ -17,10 +17,13 @@ public sealed class RaftDiskStorage : IRaftStorage
     private volatile Rotation _rotation;
 
     /// <summary>Creates the storage.</summary>
-    /// <param name="maintenance">A work queue that can block, for example <see cref="RaftWorkQueues.Snapshots"/>. Null: the write queue does
-    /// the maintenance when it is necessary.</param>
-    /// <param name="writing">The write queue of the member (<see cref="RaftWorkQueues.Writing"/>). Key rotation needs it
-    /// (<see cref="RotateSoon"/>). Null: no key rotation.</param>
+    /// <param name="maintenance">
+    /// A queue for blocking maintenance work, such as <see cref="RaftWorkQueues.Snapshots"/>, or null to do it on demand on the write
+    /// queue.
+    /// </param>
+    /// <param name="writing">
+    /// The member's write queue (<see cref="RaftWorkQueues.Writing"/>). Required only for key rotation (<see cref="RotateSoon"/>).
+    /// </param>
     public RaftDiskStorage(RaftDisk disk, IRaftWorkQueue? maintenance = null, IRaftWorkQueue? writing = null)
     {
         ArgumentNullException.ThrowIfNull(disk);
@@ -63,7 +66,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// <inheritdoc/>
     public void InstallSnapshot(SnapshotMetadata snapshot, HardState? hardState)
     {
-        // The hard state may include the commit of later entries. These entries are written next.
+        // Cap the commit index, because it may cover entries that have not been written yet.
         HardState? now = hardState is { } hard ? hard with { Commit = Math.Min(hard.Commit, snapshot.Index) } : null;
         _disk.Append(
             new Ready
@@ -82,7 +85,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// <inheritdoc/>
     public void Compact(ulong keepFrom)
     {
-        // This is not a snapshot that just arrived from the leader: such a snapshot contains entries that are not committed here yet.
+        // This cannot pick a snapshot that just arrived from the leader, because its entries are not yet committed locally.
         if (_disk.NewestUnused() is { } snapshot)
         {
             _disk.UseSnapshot(snapshot, keepFrom);
@@ -102,7 +105,7 @@ public sealed class RaftDiskStorage : IRaftStorage
 
     private void Maintain()
     {
-        // Do only a small amount at a time: snapshots wait in the same queue, and a busy log always needs more maintenance.
+        // Take one step at a time, or a busy log's constant maintenance would starve the snapshots on this queue.
         try
         {
             if (_disk.Maintain())
@@ -113,7 +116,7 @@ public sealed class RaftDiskStorage : IRaftStorage
         }
         catch (LogIOException)
         {
-            // The disk has stopped. The next write reports the reason.
+            // The disk has failed. The next write will report the error.
         }
         catch (ObjectDisposedException)
         {
@@ -128,24 +131,24 @@ public sealed class RaftDiskStorage : IRaftStorage
     }
 
     /// <summary>
-    /// Occurs when a key rotation needs a snapshot. Call <see cref="RaftNode.TakeSnapshot"/> then. Raised in the write queue.
+    /// Occurs on the write queue when a key rotation needs a snapshot. The handler should call <see cref="RaftNode.TakeSnapshot"/>.
     /// </summary>
     public event EventHandler? SnapshotRequired;
 
     /// <summary>
-    /// Occurs when all data on the disk is encrypted with the current key. Older keys can then be removed from the cipher.
-    /// <see cref="KeysInUse"/> contains the keys that are still needed. Raised in the write queue.
+    /// Occurs on the write queue once all stored data is encrypted with the current key. Keys not listed in <see cref="KeysInUse"/> can
+    /// then be removed from the cipher.
     /// </summary>
     public event EventHandler? RotationEnded;
 
-    /// <summary>Gets the keys that were in use when <see cref="RotationEnded"/> was last raised. Empty before that.</summary>
+    /// <summary>Gets the keys in use when <see cref="RotationEnded"/> was last raised, or an empty list if it has not been.</summary>
     public IReadOnlyList<uint> KeysInUse { get; private set; } = [];
 
     /// <summary>
-    /// Starts a key rotation (<see cref="RaftDisk.Rotate"/>) and requests the snapshot that completes it. Call this method when the cipher
-    /// has a new current key, and after a start during an unfinished rotation. Returns immediately. Thread-safe.
+    /// Starts a key rotation (<see cref="RaftDisk.Rotate"/>) and requests the snapshot that completes it. Call this after changing the
+    /// cipher's current key, and at startup to resume an interrupted rotation. This method is thread-safe and returns immediately.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The constructor did not get the write queue.</exception>
+    /// <exception cref="InvalidOperationException">No write queue was passed to the constructor.</exception>
     public void RotateSoon()
     {
         IRaftWorkQueue writing = _writing
@@ -168,7 +171,7 @@ public sealed class RaftDiskStorage : IRaftStorage
             return;
         }
 
-        // A snapshot can contain only committed entries. The last entries of a leader may not be committed yet.
+        // Wait for the last entries to commit, because a snapshot can cover only committed entries.
         if (_disk.WaitsForSnapshotOf is { } last)
         {
             if (_rotation == Rotation.Started && _disk.HardState.Commit >= last)
@@ -182,7 +185,7 @@ public sealed class RaftDiskStorage : IRaftStorage
 
         while (_maintenance is null && _disk.Maintain())
         {
-            // There is no maintenance queue, so delete the unnecessary files here.
+            // There is no maintenance queue, so delete obsolete files inline.
         }
 
         if (_disk.KeysInUse() is { Count: 1 } keys)
@@ -202,7 +205,7 @@ public sealed class RaftDiskStorage : IRaftStorage
             }
             catch (LogIOException)
             {
-                // The disk has stopped. The next write reports the reason.
+                // The disk has failed. The next write will report the error.
             }
             catch (ObjectDisposedException)
             {
@@ -214,7 +217,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     {
         None,
 
-        /// <summary>New data has the new key. Old data is still on the disk.</summary>
+        /// <summary>New writes use the new key, but old data remains on disk.</summary>
         Started,
 
         /// <summary>The snapshot that replaces the old data was requested.</summary>

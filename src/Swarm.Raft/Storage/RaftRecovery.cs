@@ -3,7 +3,7 @@ using System.ComponentModel;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>The content of a disk when it was opened. Immutable.</summary>
+/// <summary>The immutable state recovered when a disk was opened.</summary>
 public sealed class RaftRecovery
 {
     internal RaftRecovery(LogIdentity identity, RaftInitialState state)
@@ -16,48 +16,46 @@ public sealed class RaftRecovery
     public LogIdentity Identity { get; }
 
     /// <summary>
-    /// Gets the state with which the member must start. If the index of its snapshot is not 0, first load this snapshot into the program
-    /// (<see cref="RaftDisk.OpenSnapshot()"/>). All this data is durable.
+    /// Gets the durable state to start the member from. If its snapshot index is nonzero, restore that snapshot first (see
+    /// <see cref="RaftDisk.OpenSnapshot()"/>).
     /// </summary>
     public RaftInitialState State { get; }
 
-    /// <summary>Gets whether there was no log before. Then write the initial state of the group first.</summary>
+    /// <summary>Gets whether the log is new. If so, write the group's initial state before starting.</summary>
     public bool IsNew { get; internal init; }
 
     /// <summary>Gets whether the directory contained no segment.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasNoFiles { get; init; }
 
     /// <summary>
-    /// Gets the segment whose incomplete end was truncated; null if there was none. Usually, the truncated data was being written during a
-    /// power failure, and no other member was promised this data. Without a power failure, the disk may be damaged. Report this.
+    /// Gets the segment whose torn tail was truncated, if any. This is normal after a power failure, and affects only unacknowledged data.
+    /// Otherwise, it may indicate a faulty disk, so report it.
     /// </summary>
     public string? TruncatedFile { get; internal init; }
 
-    /// <summary>Gets the position in that segment where the truncated data started, in bytes.</summary>
+    /// <summary>Gets the byte offset at which the segment was truncated.</summary>
     public long TruncatedOffset { get; internal init; }
 
     /// <summary>Gets the size of the truncated data in bytes.</summary>
     internal long TruncatedBytes { get; init; }
 
-    /// <summary>
-    /// Gets the number of entries in the truncated data. It contains only entries that can still be recognized, so it can be too small.
-    /// </summary>
+    /// <summary>Gets the number of recognizable entries in the truncated data. The actual number may be higher.</summary>
     internal int TruncatedEntries { get; init; }
 
     /// <summary>
-    /// Gets the error of a damaged latest snapshot that was replaced by an older snapshot and the log
-    /// (<see cref="RaftDiskOptions.KeepOldSnapshots"/>). Null if the latest snapshot is not damaged.
+    /// Gets the error that made recovery fall back to an older snapshot (see <see cref="RaftDiskOptions.KeepOldSnapshots"/>), or null if
+    /// the latest snapshot is intact.
     /// </summary>
     public LogCorruptedException? DamagedSnapshot { get; internal init; }
 
-    /// <summary>Gets the damage that <see cref="RaftDiskOptions.AcceptsLostEnd"/> has accepted; null if there is none.</summary>
+    /// <summary>Gets the corruption tolerated because of <see cref="RaftDiskOptions.AcceptsLostEnd"/>, if any.</summary>
     internal LogCorruptedException? LostEnd { get; init; }
 
     /// <summary>
-    /// Gets one line for each part of the data that was damaged or incomplete, and is removed. Write these lines to the log of the program,
-    /// because the operator may have to check the disk. Empty if everything is complete.
+    /// Gets a message for each piece of corrupt or incomplete data that was discarded, if any. Log these, because an operator may need to
+    /// check the disk.
     /// </summary>
     public IReadOnlyList<string> Losses
     {

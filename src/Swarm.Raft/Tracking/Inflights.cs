@@ -2,8 +2,7 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// The window of MsgApp messages in flight to one member: the last index and the size of each, the oldest first. Number and size are
-/// limited.
+/// Tracks the last index and size of each MsgApp in flight to a member, oldest first. The window is bounded by both count and bytes.
 /// </summary>
 internal sealed class Inflights(int maxCount, long maxBytes)
 {
@@ -28,7 +27,7 @@ internal sealed class Inflights(int maxCount, long maxBytes)
         _bytes += bytes;
     }
 
-    /// <summary>Removes the messages up to an index, because they arrived.</summary>
+    /// <summary>Releases the messages acknowledged up to the given index.</summary>
     internal void FreeTo(ulong index)
     {
         while (Count > 0 && _ring[_start].Index <= index)

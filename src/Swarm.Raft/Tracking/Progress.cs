@@ -1,27 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>
-/// The information that the leader has about one member: the matching entries, and what to send next (thesis §10.2.1 on pipelining).
-/// </summary>
+/// <summary>The leader's record of what a member has replicated and what to send it next (see thesis §10.2.1 on pipelining).</summary>
 internal sealed class Progress(ulong id, Inflights inflights)
 {
     internal ulong Id { get; } = id;
 
     internal Inflights Inflights { get; } = inflights;
 
-    /// <summary>The last entry that the member is known to have.</summary>
+    /// <summary>The index of the last entry that the member is known to have.</summary>
     internal ulong Match { get; private set; }
 
-    /// <summary>The first entry of the next message.</summary>
+    /// <summary>The index of the next entry to send.</summary>
     internal ulong Next { get; private set; } = 1;
 
     internal ProgressState State { get; private set; }
 
-    /// <summary>In the state <see cref="ProgressState.Snapshot"/>: the last entry of the snapshot in flight.</summary>
+    /// <summary>The index of the snapshot in flight, in the <see cref="ProgressState.Snapshot"/> state.</summary>
     internal ulong PendingSnapshot { get; private set; }
 
-    /// <summary>True if the member sent a message since the leader last checked its quorum (CheckQuorum, thesis §6.2).</summary>
+    /// <summary>Whether the member has responded since the leader's last quorum check (CheckQuorum, thesis §6.2).</summary>
     internal bool RecentActive { get; set; }
 
     /// <summary>The number of ticks since the member last responded.</summary>
@@ -30,22 +28,22 @@ internal sealed class Progress(ulong id, Inflights inflights)
     /// <summary>The value of <see cref="RecentActive"/> at the last check.</summary>
     internal bool WasActive { get; set; }
 
-    /// <summary>In the state <see cref="ProgressState.Probe"/>: true if the single message is in flight.</summary>
+    /// <summary>Whether a probe is in flight, in the <see cref="ProgressState.Probe"/> state.</summary>
     internal bool ProbeSent { get; set; }
 
     /// <summary>
-    /// True if the member responds but lacks entries. Then one message is sent, even if it is empty or the window is full. Its response
-    /// shows whether messages were lost.
+    /// Forces one append to a responsive but lagging member, even if it is empty or the window is full. The response reveals whether
+    /// earlier messages were lost.
     /// </summary>
     internal bool MustSendOnce { get; set; }
 
     /// <summary>The highest commit index that was sent to the member.</summary>
     internal ulong CommitSent { get; set; }
 
-    /// <summary>The latest round of heartbeats that the member confirmed.</summary>
+    /// <summary>The latest heartbeat round that the member has confirmed.</summary>
     internal ulong RoundConfirmed { get; set; }
 
-    /// <summary>The latest probe of its disk to which the member responded.</summary>
+    /// <summary>The latest disk probe that the member has answered.</summary>
     internal ulong DiskProbeConfirmed { get; set; }
 
     internal bool IsPaused =>
@@ -56,7 +54,7 @@ internal sealed class Progress(ulong id, Inflights inflights)
             _ => true,
         };
 
-    /// <summary>Resets all information for a new leader, whose own log ends at <paramref name="lastIndex"/>.</summary>
+    /// <summary>Resets the progress for a new leader whose log ends at <paramref name="lastIndex"/>.</summary>
     internal void Reset(ulong lastIndex, bool self)
     {
         Match = self ? lastIndex : 0;
@@ -70,7 +68,7 @@ internal sealed class Progress(ulong id, Inflights inflights)
         Become(ProgressState.Probe);
     }
 
-    /// <summary>Sets the durable entries of the leader itself.</summary>
+    /// <summary>Resets the leader's own progress to its last durable index.</summary>
     internal void ResetMatch(ulong stable)
     {
         Match = stable;
@@ -79,7 +77,7 @@ internal sealed class Progress(ulong id, Inflights inflights)
 
     internal void BecomeProbe()
     {
-        // After a snapshot, the next entry to try is the first entry after that snapshot.
+        // If a snapshot was sent, resume just after it.
         Next = State == ProgressState.Snapshot ? Math.Max(Match + 1, PendingSnapshot + 1) : Match + 1;
         CommitSent = Math.Min(CommitSent, Next - 1);
         Become(ProgressState.Probe);
@@ -99,10 +97,10 @@ internal sealed class Progress(ulong id, Inflights inflights)
         CommitSent = index;
     }
 
-    /// <summary>Notes that the snapshot did not arrive, so the member may not have its entries.</summary>
+    /// <summary>Forgets a snapshot that failed to arrive, so that the entries it covers are not skipped.</summary>
     internal void ClearPendingSnapshot() => PendingSnapshot = 0;
 
-    /// <summary>Notes that entries were sent: the index of the last one, and their size in bytes.</summary>
+    /// <summary>Records a sent message's last index and size in bytes.</summary>
     internal void Sent(ulong last, long bytes)
     {
         if (State == ProgressState.Replicate)
@@ -116,7 +114,7 @@ internal sealed class Progress(ulong id, Inflights inflights)
         }
     }
 
-    /// <summary>Notes that the member has all entries up to an index. Returns false if this was already known.</summary>
+    /// <summary>Records that the member has all entries up to the given index. Returns false if this was already known.</summary>
     internal bool Acknowledge(ulong index)
     {
         if (index <= Match)
@@ -130,7 +128,7 @@ internal sealed class Progress(ulong id, Inflights inflights)
         return true;
     }
 
-    /// <summary>Processes a rejection of the entries after <paramref name="rejected"/>. Returns false if the response is old.</summary>
+    /// <summary>Handles a rejection of the entries after <paramref name="rejected"/>. Returns false if the response is stale.</summary>
     internal bool StepBack(ulong rejected, ulong hint)
     {
         if (State == ProgressState.Replicate)
@@ -165,15 +163,15 @@ internal sealed class Progress(ulong id, Inflights inflights)
     }
 }
 
-/// <summary>The way in which the leader sends entries to a member.</summary>
+/// <summary>Specifies how the leader replicates entries to a member.</summary>
 internal enum ProgressState : byte
 {
-    /// <summary>The leader does not know which entries match. It sends one message and waits for the response.</summary>
+    /// <summary>The match index is unknown, so the leader sends one message at a time and waits for the response.</summary>
     Probe,
 
-    /// <summary>The leader knows which entries match. It sends messages without waiting, up to the limits for messages in flight.</summary>
+    /// <summary>The match index is known, so the leader pipelines messages up to the in-flight limits.</summary>
     Replicate,
 
-    /// <summary>The log no longer has the entries that the member needs. The leader sends nothing until the snapshot has arrived.</summary>
+    /// <summary>The entries that the member needs have been compacted, so replication is paused until the snapshot arrives.</summary>
     Snapshot,
 }

@@ -3,7 +3,7 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 
-/// <summary>The configuration, and the information about each member, sorted by id.</summary>
+/// <summary>Tracks the configuration and each member's progress, ordered by id.</summary>
 internal sealed class ProgressTracker
 {
     private readonly RaftOptions _options;
@@ -31,7 +31,7 @@ internal sealed class ProgressTracker
 
     internal Progress? Find(ulong id)
     {
-        // There are few members, so a linear search is the fastest.
+        // Groups are small, so a linear search is fastest.
         foreach (Progress member in _members)
         {
             if (member.Id == id)
@@ -43,17 +43,17 @@ internal sealed class ProgressTracker
         return null;
     }
 
-    /// <summary>Replaces the configuration. The information about remaining members is kept.</summary>
+    /// <summary>Replaces the configuration, preserving the progress of remaining members.</summary>
     internal void Reconfigure(ConfState configuration, ulong lastIndex)
     {
         _members = [.. configuration.AllIds().Select(id => Find(id) ?? CreateProgress(id, lastIndex))];
         Configuration = configuration;
     }
 
-    /// <summary>Gets the highest index that a quorum has.</summary>
+    /// <summary>Returns the highest index stored on a quorum.</summary>
     internal ulong QuorumMatch() => Majority.Reached(Configuration, _match);
 
-    /// <summary>Gets the latest round of heartbeats that a quorum confirmed.</summary>
+    /// <summary>Returns the latest heartbeat round confirmed by a quorum.</summary>
     internal ulong QuorumRound() => Majority.Reached(Configuration, _round);
 
     internal bool QuorumActive() => Majority.Vote(Configuration, _active) == VoteResult.Won;

@@ -14,7 +14,9 @@ internal enum ConnectionKind : byte
     Reports = 4,
 }
 
-/// <summary>The first frame of a connection. It identifies both members, so that a wrong port or group is detected.</summary>
+/// <summary>
+/// The handshake frame that opens a connection. It identifies both members, to catch connections to the wrong port or group.
+/// </summary>
 internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong History, ulong From, ulong To, string Address)
 {
     /// <summary>The maximum size of an encoded hello, and of the response to it.</summary>
@@ -30,7 +32,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
 
     internal byte[] Encode()
     {
-        // A member that does not know the history of its group sends only the name.
+        // Send only the group name if the history id is not yet known.
         string name = History == 0 ? Group : string.Create(CultureInfo.InvariantCulture, $"{Group}{HistoryMark}{History:x}");
         byte[] group = Encoding.UTF8.GetBytes(name);
         byte[] address = Encoding.UTF8.GetBytes(Address);
@@ -50,7 +52,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         return encoded;
     }
 
-    /// <exception cref="FormatException">The data is not a hello of this version.</exception>
+    /// <exception cref="FormatException">The data is malformed or has an unsupported version.</exception>
     internal static Hello Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);

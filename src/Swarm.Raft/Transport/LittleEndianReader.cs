@@ -5,8 +5,8 @@ using System.ComponentModel;
 namespace Swarm.Raft.Internal;
 
 /// <summary>
-/// Reads little-endian numbers and bytes from data that another process sent. Each error is a <see cref="FormatException"/>. A count is
-/// checked against the remaining data before anything is allocated.
+/// Reads little-endian values from untrusted input, throwing <see cref="FormatException"/> if it is malformed. Counts are validated against
+/// the remaining data before anything is allocated.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
@@ -16,13 +16,13 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
     /// <summary>Reads one byte.</summary>
     public byte ReadByte() => Take(1).Span[0];
 
-    /// <summary>Reads four bytes.</summary>
+    /// <summary>Reads a 32-bit unsigned integer.</summary>
     public uint ReadUInt32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(4).Span);
 
-    /// <summary>Reads eight bytes.</summary>
+    /// <summary>Reads a 64-bit unsigned integer.</summary>
     public ulong ReadUInt64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(8).Span);
 
-    /// <summary>Reads a length and this number of bytes. They are not copied.</summary>
+    /// <summary>Reads a length-prefixed byte sequence without copying it.</summary>
     public ReadOnlyMemory<byte> ReadBytes() => Take(ReadCount(1));
 
     /// <summary>Reads a list of member ids, in ascending order.</summary>
@@ -44,7 +44,7 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
         return ids;
     }
 
-    /// <summary>Reads a number of items. Each item needs at least the given number of bytes.</summary>
+    /// <summary>Reads an item count, and checks that enough data remains for that many items of the given minimum size.</summary>
     public int ReadCount(int itemBytes)
     {
         uint count = ReadUInt32();
@@ -55,7 +55,7 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
             );
     }
 
-    /// <summary>Checks that all bytes were read.</summary>
+    /// <summary>Throws if any data remains unread.</summary>
     public readonly void End()
     {
         if (_at != data.Length)

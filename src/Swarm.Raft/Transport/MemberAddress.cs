@@ -4,11 +4,10 @@ using System.Net;
 
 namespace Swarm.Raft;
 
-/// <summary>Parses the addresses of members.</summary>
+/// <summary>Parses member addresses.</summary>
 internal static class MemberAddress
 {
-    /// <exception cref="FormatException">The text is not an IP address or a host name, with a port. The message contains the
-    /// text.</exception>
+    /// <exception cref="FormatException">The value is not an IP address or host name followed by a port.</exception>
     internal static EndPoint Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

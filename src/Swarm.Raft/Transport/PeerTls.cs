@@ -6,7 +6,7 @@ using Swarm.Unix;
 
 namespace Swarm.Raft;
 
-/// <summary>Encrypts connections between members. Both sides need a certificate of the same authority.</summary>
+/// <summary>Secures connections between members with mutual TLS. Both certificates must be issued by the same CA.</summary>
 internal static class PeerTls
 {
     internal static async Task<Stream> ConnectAsync(
@@ -47,7 +47,7 @@ internal static class PeerTls
     private static SslClientAuthenticationOptions CreateClientOptions(X509Certificate2 certificate, X509Certificate2 authority) =>
         new()
         {
-            // A member proves that it belongs to the group. Its name and address do not matter.
+            // The certificate only has to prove group membership, so the host name is not validated.
             TargetHost = "swarm-raft",
             ClientCertificateContext = SslStreamCertificateContext.Create(TlsKeys.Prepare(certificate), null, offline: true),
             AllowTlsResume = false,

@@ -5,9 +5,8 @@ using System.Text;
 namespace Swarm.Raft;
 
 /// <summary>
-/// The addresses of the members of a group, and the ids of removed members. The membership changes in the log contain the addresses, so all
-/// members know them. Keep this object in your state machine: replace it in <see cref="IRaftStateMachine.MembersChanged"/>, and store it in
-/// your snapshots. Immutable.
+/// An immutable record of a group's member addresses and removed ids. Addresses are replicated as part of membership changes. Keep an
+/// instance in your state machine, update it in <see cref="IRaftStateMachine.MembersChanged"/>, and include it in snapshots.
 /// </summary>
 public sealed class RaftAddresses
 {
@@ -21,16 +20,14 @@ public sealed class RaftAddresses
         _removed = removed;
     }
 
-    /// <summary>Gets the object without members.</summary>
+    /// <summary>Gets an instance with no members.</summary>
     public static RaftAddresses Empty { get; } = new(ImmutableSortedDictionary<ulong, string>.Empty, []);
 
-    /// <summary>
-    /// Gets the address of each member, by id: an IP address or a host name, with a port. Empty text if the address is unknown.
-    /// </summary>
+    /// <summary>Gets each member's <c>host:port</c> address by id. The value is an empty string if the address is unknown.</summary>
     public IReadOnlyDictionary<ulong, string> Members => _members;
 
-    /// <summary>Creates a membership change that contains the address of the member.</summary>
-    /// <param name="type">The kind of change: any except <see cref="ConfChangeType.RemoveNode"/>.</param>
+    /// <summary>Creates a membership change that carries the member's address.</summary>
+    /// <param name="type">Any change type except <see cref="ConfChangeType.RemoveNode"/>.</param>
     /// <param name="id">The id of the member.</param>
     /// <param name="address">Its address, such as <c>10.0.0.1:7001</c> or <c>host:7001</c>.</param>
     /// <returns>The change, for <see cref="RaftNode.ChangeMembersAsync(ConfChange, CancellationToken)"/> or
@@ -43,12 +40,13 @@ public sealed class RaftAddresses
     }
 
     /// <summary>Gets whether a member was removed. Its id must never be used again.</summary>
-    /// <returns>True if the group had this member.</returns>
+    /// <returns>True if the id belongs to a former member.</returns>
     public bool IsRemoved(ulong id) => _removed.Contains(id);
 
-    /// <summary>Includes a membership change. Call this from <see cref="IRaftStateMachine.MembersChanged"/>.</summary>
-    /// <param name="entry">The entry with the change. A <see cref="ConfChangeV2"/> with an address must add or update exactly one
-    /// member.</param>
+    /// <summary>Applies a membership change. Call this from <see cref="IRaftStateMachine.MembersChanged"/>.</summary>
+    /// <param name="entry">
+    /// The entry that contains the change. A <see cref="ConfChangeV2"/> that carries an address must add or update exactly one member.
+    /// </param>
     /// <param name="members">The members after the change.</param>
     /// <returns>The new addresses.</returns>
     public RaftAddresses Apply(in LogEntry entry, ConfState members)
@@ -70,8 +68,8 @@ public sealed class RaftAddresses
         return new RaftAddresses(known.RemoveRange(gone), _removed.Union(gone).Except(current));
     }
 
-    /// <summary>Writes the addresses, for a snapshot.</summary>
-    /// <param name="output">Receives a few bytes for each current or removed member.</param>
+    /// <summary>Serializes the addresses for a snapshot.</summary>
+    /// <param name="output">The stream to write to.</param>
     public void Write(Stream output)
     {
         ArgumentNullException.ThrowIfNull(output);
@@ -91,10 +89,10 @@ public sealed class RaftAddresses
         }
     }
 
-    /// <summary>Reads addresses that <see cref="Write"/> wrote. The stream can contain more data after them.</summary>
+    /// <summary>Reads addresses serialized by <see cref="Write"/>, leaving any subsequent data in the stream.</summary>
     /// <param name="input">The content of a snapshot.</param>
     /// <exception cref="IOException">The data is incomplete, or the disk failed.</exception>
-    /// <exception cref="InvalidDataException">The data has another format.</exception>
+    /// <exception cref="InvalidDataException">The format version is not supported.</exception>
     public static RaftAddresses Read(Stream input)
     {
         ArgumentNullException.ThrowIfNull(input);
@@ -122,6 +120,6 @@ public sealed class RaftAddresses
         return new RaftAddresses(members.ToImmutable(), removed.ToImmutable());
     }
 
-    /// <summary>Returns the address of a member; null if it is unknown.</summary>
+    /// <summary>Returns a member's address, or null if unknown.</summary>
     internal string? Find(ulong id) => _members.GetValueOrDefault(id) is { Length: > 0 } address ? address : null;
 }

@@ -4,11 +4,8 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 
-/// <summary>
-/// Encodes and decodes messages between members, with all their fields. Use it if you write your own <see cref="IRaftTransport"/>.
-/// Thread-safe.
-/// </summary>
-/// <remarks>The format is binary, and contains its own version. A transport passes the bytes on, and does not read them.</remarks>
+/// <summary>Encodes and decodes Raft messages, for use in a custom <see cref="IRaftTransport"/>. This class is thread-safe.</summary>
+/// <remarks>The format is binary and versioned. Transports should treat it as opaque.</remarks>
 public static class RaftMessageCodec
 {
     internal const byte Version = 1;
@@ -95,13 +92,12 @@ public static class RaftMessageCodec
     }
 
     /// <summary>
-    /// Decodes a message. The content of the entries is not copied: the message refers to <paramref name="data"/>. Allocates less than
-    /// twice the size of <paramref name="data"/>, whatever it contains.
+    /// Decodes a message. Entry payloads reference <paramref name="data"/> rather than being copied. Even for malicious input, this
+    /// allocates less than twice the size of <paramref name="data"/>.
     /// </summary>
     /// <param name="data">Exactly one encoded message. Do not change it after this call.</param>
-    /// <returns>The message. <see cref="RaftNode.Receive"/> checks its meaning.</returns>
-    /// <exception cref="FormatException">The data is not an encoded message of this version. The text contains the position. No other
-    /// exception is possible.</exception>
+    /// <returns>The decoded message. Semantic validation is left to <see cref="RaftNode.Receive"/>.</returns>
+    /// <exception cref="FormatException">The data is malformed or has an unsupported version. No other exceptions are thrown.</exception>
     public static RaftMessage Decode(ReadOnlyMemory<byte> data)
     {
         var from = new LittleEndianReader(data);

@@ -84,7 +84,7 @@ internal sealed partial class TcpPeerConnection
     /// <summary>Makes <see cref="Read"/> send receipts.</summary>
     internal void SendReceipts() => _lastReceipt = 0;
 
-    /// <summary>Sends all frames that were added.</summary>
+    /// <summary>Sends all buffered frames.</summary>
     internal void Flush()
     {
         for (int sent = 0; sent < Waiting; sent += SliceBytes)

@@ -9,8 +9,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Raft;
 
 /// <summary>
-/// A connection between two members. Each frame has a length (4 bytes, little-endian) and this number of bytes. The first frame is a
-/// <see cref="Hello"/>. The other member responds with an empty frame, or with the reason why it rejects the connection. Not thread-safe.
+/// A connection between two members. Frames have a 4-byte little-endian length prefix. The first is a <see cref="Hello"/>, which the peer
+/// answers with an empty frame or a rejection reason. Not thread-safe.
 /// </summary>
 internal sealed partial class TcpPeerConnection : IDisposable
 {
@@ -29,14 +29,14 @@ internal sealed partial class TcpPeerConnection : IDisposable
         _input = new BufferedStream(stream, FirstReadBytes);
     }
 
-    /// <summary>Gets the number of bytes that wait for <see cref="FlushAsync"/>.</summary>
+    /// <summary>Gets the number of bytes buffered for <see cref="FlushAsync"/>.</summary>
     internal int Waiting => _output.WrittenCount;
 
-    /// <summary>Gets whether the other side closed this idle connection.</summary>
+    /// <summary>Gets whether the peer has closed this idle connection.</summary>
     internal bool IsClosed => _socket.Poll(0, SelectMode.SelectRead);
 
-    /// <summary>Connects to another member and identifies this member.</summary>
-    /// <exception cref="IOException">The other member rejected the connection. Other errors of sockets and TLS are possible.</exception>
+    /// <summary>Connects to another member and performs the handshake.</summary>
+    /// <exception cref="IOException">The peer rejected the connection. Socket and TLS exceptions can also be thrown.</exception>
     internal static async Task<TcpPeerConnection> OpenAsync(
         TcpRaftTransportOptions options,
         string address,
@@ -68,7 +68,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
         }
     }
 
-    /// <summary>Adds a frame to the output. <see cref="FlushAsync"/> sends it.</summary>
+    /// <summary>Buffers a frame until <see cref="FlushAsync"/> is called.</summary>
     internal void Write(ReadOnlySpan<byte> frame)
     {
         BinaryPrimitives.WriteInt32LittleEndian(_output.GetSpan(4), frame.Length);
@@ -76,7 +76,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
         _output.Write(frame);
     }
 
-    /// <summary>Adds an encoded message to the output.</summary>
+    /// <summary>Encodes and buffers a message.</summary>
     internal void Write(in RaftMessage message)
     {
         BinaryPrimitives.WriteInt32LittleEndian(_output.GetSpan(4), (int)RaftMessageCodec.GetSize(message));
@@ -84,7 +84,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
         RaftMessageCodec.Encode(message, _output);
     }
 
-    /// <summary>Sends all frames that were added.</summary>
+    /// <summary>Sends all buffered frames.</summary>
     internal async Task FlushAsync(CancellationToken stop)
     {
         await _stream.WriteAsync(_output.WrittenMemory, stop);
@@ -92,7 +92,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
         ResetOutput();
     }
 
-    /// <summary>Reads a frame. Its memory grows with the received data, so a large length alone allocates nothing.</summary>
+    /// <summary>Reads a frame. The buffer grows as data arrives, so a large length prefix alone allocates little.</summary>
     /// <exception cref="FormatException">The frame is larger than allowed.</exception>
     internal async Task<byte[]> ReadAsync(int max, CancellationToken stop)
     {
@@ -150,7 +150,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
         }
     }
 
-    /// <summary>Closes the connection if the other machine disappears without a message.</summary>
+    /// <summary>Disables Nagle's algorithm, and sets keepalive and retransmission limits to detect dead peers.</summary>
     private static void Configure(Socket socket, TimeSpan timeout)
     {
         socket.NoDelay = true;

@@ -15,7 +15,7 @@ public sealed partial class TcpRaftTransport
     private IPAddress? _boundAddress;
 
     /// <summary>Gets the reason why this member is still waiting to listen, or null if it isn't waiting.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string? ListenProblem => _listener is null ? _listenProblem : null;
 

@@ -71,7 +71,7 @@ public sealed partial class TcpRaftTransport
             connection.Write(Encoding.UTF8.GetBytes(rejection ?? ""));
             connection.Flush();
 
-            // A rejected member can still ask for reports. That must not cause its rejection to be logged again.
+            // A rejected member can still request reports, which must not cause its rejection to be logged again.
             bool isNews = (rejection is not null || hello.Kind != ConnectionKind.Reports) && NoteRejection(hello.From, rejection);
             if (rejection is null)
             {
@@ -154,7 +154,7 @@ public sealed partial class TcpRaftTransport
         return null;
     }
 
-    /// <summary>Returns whether the reason differs from the last one for this member, because a rejected member tries again and again.</summary>
+    /// <summary>Records a rejection and returns whether the reason is new, so that a retrying member does not flood the log.</summary>
     private bool NoteRejection(ulong member, string? rejection)
     {
         lock (_gate)
@@ -212,8 +212,8 @@ public sealed partial class TcpRaftTransport
     }
 
     /// <summary>
-    /// Handles the end of a connection. If this member was the leader and its port is closed, its process has ended. Then the group does
-    /// not have to wait for the election timeout.
+    /// Probes the leader after its connection drops. A closed port means that its process has exited, so the group need not wait for the
+    /// election timeout.
     /// </summary>
     private void CheckLeader(ulong id, CancellationToken stop)
     {
@@ -232,7 +232,7 @@ public sealed partial class TcpRaftTransport
         }
         catch (IOException)
         {
-            // The process may be healthy, and only the network failed.
+            // This may be only a network failure, with the process still healthy.
         }
     }
 }

@@ -5,8 +5,8 @@ using System.Globalization;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Sends requests of the program to other members, for example to forward a proposal to the leader. Also exchanges reports with members that have
-/// not started, or that belong to another history. Only reports are possible before <see cref="Start"/>.
+/// Sends application requests to other members, such as proposals forwarded to the leader. Also exchanges status reports, which work before
+/// <see cref="Start"/> and with members that have not started or belong to another history.
 /// </summary>
 public sealed partial class TcpRaftTransport
 {
@@ -14,16 +14,18 @@ public sealed partial class TcpRaftTransport
     private Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? _onReport;
 
     /// <summary>
-    /// Sends a request to another member, which responds with its <see cref="TcpRaftTransportOptions.OnRequest"/>. The request is sent at
-    /// most once. Up to 32 requests run at the same time, and further calls wait.
+    /// Sends a request, at most once, to another member's <see cref="TcpRaftTransportOptions.OnRequest"/> handler. Up to 32 requests run
+    /// concurrently, and the rest are queued.
     /// </summary>
     /// <param name="member">The id of the member.</param>
-    /// <param name="request">The request: any data of up to <see cref="TcpRaftTransportOptions.MaxMessageBytes"/> bytes.</param>
-    /// <param name="cancellationToken">Cancels the call, which has no timeout of its own. The request may still be executed.</param>
+    /// <param name="request">The payload, up to <see cref="TcpRaftTransportOptions.MaxMessageBytes"/> bytes.</param>
+    /// <param name="cancellationToken">Cancels the call, which has no built-in timeout. The request may still be executed.</param>
     /// <returns>The response.</returns>
-    /// <exception cref="IOException">The member cannot be reached. It did not receive the request.</exception>
-    /// <exception cref="RaftException">OutcomeUnknown: the connection failed before the response. The member may have executed the
-    /// request. Stopped: this transport was disposed.</exception>
+    /// <exception cref="IOException">The member is unreachable and did not receive the request.</exception>
+    /// <exception cref="RaftException">
+    /// OutcomeUnknown: the connection failed before a response arrived, so the request may have been executed. Stopped: the transport was
+    /// disposed.
+    /// </exception>
     public async Task<ReadOnlyMemory<byte>> RequestAsync(
         ulong member,
         ReadOnlyMemory<byte> request,
@@ -58,7 +60,7 @@ public sealed partial class TcpRaftTransport
     }
 
     /// <summary>Like <see cref="RequestAsync"/>, but never queues behind other requests. The caller limits size and concurrency.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<ReadOnlyMemory<byte>> ProbeAsync(ulong member, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
@@ -199,8 +201,8 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    /// <summary>Gets the addresses of the members that connected to this member.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the addresses of the members that have connected to this one.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyList<string> Callers
     {
@@ -213,10 +215,10 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    /// <summary>Starts to listen, and responds only to requests for reports. <see cref="Start"/> then adds everything else.</summary>
-    /// <param name="respond">Responds to <see cref="AskAsync"/>.</param>
+    /// <summary>Starts listening, but serves only report requests until <see cref="Start"/> is called.</summary>
+    /// <param name="respond">The handler for <see cref="AskAsync"/> requests.</param>
     /// <exception cref="IOException">The address is in use, or does not belong to this machine.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Open(Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> respond)
     {
@@ -225,13 +227,13 @@ public sealed partial class TcpRaftTransport
     }
 
     /// <summary>Sets the identity of this member. Call this before <see cref="Start"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Identify(ulong id, ulong history) => Options = Options with { Id = id, History = history };
 
-    /// <summary>Sends a request for a report to an address.</summary>
-    /// <returns>The response; null if nobody responds there.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Requests a report from the given address.</summary>
+    /// <returns>The response, or null if none was received.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<ReadOnlyMemory<byte>?> AskAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
     {

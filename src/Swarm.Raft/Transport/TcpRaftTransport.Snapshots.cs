@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Sends and receives snapshots as streams: the message, chunks of data, and an empty chunk at the end.</summary>
+/// <summary>Streams snapshots between members. A transfer consists of the message, data chunks and an empty terminating chunk.</summary>
 public sealed partial class TcpRaftTransport
 {
     private const int ChunkBytes = 256 * 1024;
@@ -20,7 +20,7 @@ public sealed partial class TcpRaftTransport
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         lock (_gate)
         {
-            // If the core sends another snapshot, the previous one is too old. Only the result of the last one counts.
+            // A new snapshot supersedes any transfer in progress, and only the latest result is reported.
             _sending.GetValueOrDefault(message.To)?.Cancel();
             _sending[message.To] = limit;
         }
@@ -45,7 +45,7 @@ public sealed partial class TcpRaftTransport
 
             if (isLast)
             {
-                // Until this report, the member receives nothing else.
+                // Replication to the member is paused until this is reported.
                 Node.ReportSnapshot(message.To, arrived);
             }
         }
@@ -89,7 +89,7 @@ public sealed partial class TcpRaftTransport
 
         snapshot.Complete();
 
-        // The snapshot is durable. An empty frame confirms this.
+        // Send an empty frame to acknowledge that the snapshot is durable.
         connection.Write([]);
         await connection.FlushAsync(stop);
     }

@@ -6,17 +6,16 @@ using System.Security.Authentication;
 namespace Swarm.Raft;
 
 /// <summary>
-/// Connects the members of a group over TCP, with or without mutual TLS. Each member has one connection for entries, one for all other
-/// messages, and a separate connection for each snapshot. A slow or stopped member does not affect the others. All queues have limits.
-/// Thread-safe.
+/// Connects group members over TCP, with optional mutual TLS. Each peer gets one connection for entries, one for other messages and one per
+/// snapshot. All queues are bounded, and a slow or stopped peer does not affect the others. This class is thread-safe.
 /// </summary>
 /// <remarks>
-/// Without <see cref="TcpRaftTransportOptions.Certificate"/>, everyone who can connect to <see cref="TcpRaftTransportOptions.Listen"/> can
-/// read and change the replicated state. Then use only loopback addresses or a network that you trust.
+/// Without <see cref="TcpRaftTransportOptions.Certificate"/>, anyone who can connect to <see cref="TcpRaftTransportOptions.Listen"/> can
+/// read and modify the replicated state, so use only loopback addresses or a trusted network.
 /// </remarks>
 public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 {
-    /// <summary>The delay after a failed connection, before the next attempt.</summary>
+    /// <summary>The base delay before retrying a failed connection.</summary>
     internal static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
     private const int MaxConnections = 256;
@@ -52,9 +51,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     internal RaftNode Node =>
         Volatile.Read(ref _node) ?? throw new InvalidOperationException("Call TcpRaftTransport.Start before RaftNode.Start.");
 
-    /// <summary>
-    /// Starts to listen, and passes received messages to the local member. Call this before <see cref="RaftNode.Start"/>.
-    /// </summary>
+    /// <summary>Starts listening and delivering messages to the local member. Call this before <see cref="RaftNode.Start"/>.</summary>
     /// <param name="node">The local member.</param>
     /// <exception cref="IOException">The address is in use, or does not belong to this machine.</exception>
     /// <exception cref="InvalidOperationException">The transport was already started.</exception>
@@ -92,8 +89,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Closes the connections to removed members. Call this after each membership change. New connections are opened when there is a
-    /// message to send.
+    /// Closes connections to removed members. Call this after each membership change. New connections are opened on demand.
     /// </summary>
     public void MembersChanged()
     {
@@ -105,14 +101,14 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
                 _links.Remove(key, out TcpPeerLink? link);
                 _reported.Remove(key.Id);
 
-                // The removed member may still need the waiting messages: they contain its own removal.
+                // Drain the queue first, because it may hold the messages that tell the member it was removed.
                 link!.Complete();
             }
         }
     }
 
-    /// <summary>Returns the members to which this member could not connect at the last attempt.</summary>
-    /// <returns>The ids in ascending order. Members without an attempt are not included.</returns>
+    /// <summary>Returns the members for which the last connection attempt failed.</summary>
+    /// <returns>The ids, in ascending order. Members that have never been contacted are not included.</returns>
     public IReadOnlyList<ulong> GetUnreachableMembers()
     {
         lock (_gate)
@@ -121,8 +117,8 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
-    /// <summary>Stops to listen and closes all connections. Call this before you dispose the <see cref="RaftNode"/>.</summary>
-    /// <returns>A task that ends when nothing of the transport runs.</returns>
+    /// <summary>Stops listening and closes all connections. Call this before disposing the <see cref="RaftNode"/>.</summary>
+    /// <returns>A task that completes when all background work has stopped.</returns>
     public async ValueTask DisposeAsync()
     {
         lock (_gate)
@@ -145,20 +141,19 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 
     internal void Report(string problem) => Options.OnProblem?.Invoke(problem);
 
-    /// <summary>Returns the address of a member; null if it is unknown or the member was removed.</summary>
+    /// <summary>Returns a member's address, or null if it is unknown or the member was removed.</summary>
     internal string? FindAddress(ulong id)
     {
         RaftAddresses addresses = _addresses();
         lock (_gate)
         {
-            // The address that a member reports about itself is newer than the one in the log. And a new member has no log yet.
+            // Prefer the address from the peer's handshake: it is more recent than the log's, and a new member has no log yet.
             return addresses.IsRemoved(id) ? null : _reported.GetValueOrDefault(id) ?? addresses.Find(id);
         }
     }
 
     /// <summary>Opens a connection to a member.</summary>
-    /// <exception cref="IOException">The member cannot be reached, or rejected the connection. The message contains its
-    /// address.</exception>
+    /// <exception cref="IOException">The member is unreachable or rejected the connection.</exception>
     internal async Task<TcpPeerConnection> OpenAsync(ulong id, ConnectionKind kind, CancellationToken stop)
     {
         string address = FindAddress(id) ?? throw new IOException($"the address of member {id} is unknown");
@@ -283,7 +278,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     {
         if (TryEnter())
         {
-            // The caller is a work queue of the member, and must not wait.
+            // Yield to avoid blocking the calling work queue.
             await Task.Yield();
             await RunAndExitAsync(work);
         }
@@ -311,7 +306,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The transport stops.
+            // The transport is stopping.
         }
 #pragma warning disable CA1031 // An unexpected error must not end the process.
         catch (Exception e)

@@ -8,10 +8,10 @@ namespace Swarm.Raft;
 /// <summary>Options for a <see cref="TcpRaftTransport"/>.</summary>
 public sealed record TcpRaftTransportOptions
 {
-    /// <summary>Gets the name of the group: 1 to 256 characters. A member rejects connections from other groups.</summary>
+    /// <summary>Gets the group name, 1 to 256 characters long. Connections from other groups are rejected.</summary>
     public required string Group { get; init; }
 
-    /// <summary>Gets the id of this member (<see cref="RaftOptions.Id"/>); not 0.</summary>
+    /// <summary>Gets this member's nonzero id (<see cref="RaftOptions.Id"/>).</summary>
     public required ulong Id { get; init; }
 
     /// <summary>
@@ -22,61 +22,59 @@ public sealed record TcpRaftTransportOptions
     public string? Listen { get; init; }
 
     /// <summary>
-    /// Gets the address that the other members use for this member, such as <c>10.0.0.1:7001</c> or <c>host:7001</c>. Null by default: the
-    /// same as <see cref="Listen"/>.
+    /// Gets the address advertised to other members, such as <c>10.0.0.1:7001</c> or <c>host:7001</c>. If null (the default),
+    /// <see cref="Listen"/> is used.
     /// </summary>
     public string? Address { get; init; }
 
     /// <summary>
-    /// Gets the certificate of this member, with its private key. Null by default: no TLS. Then everyone who can connect to
-    /// <see cref="Listen"/> can read and change the replicated state.
+    /// Gets this member's certificate, including its private key. If null (the default), TLS is disabled and anyone who can connect to
+    /// <see cref="Listen"/> can read and modify the replicated state.
     /// </summary>
     public X509Certificate2? Certificate { get; init; }
 
     /// <summary>
-    /// Gets the certificate of the authority that issued the certificates of all members. Required with <see cref="Certificate"/>. Every
-    /// program with a certificate of this authority can connect as any member. So use a separate authority for each group.
+    /// Gets the certificate of the CA that issued the member certificates. Required with <see cref="Certificate"/>. Anyone with a
+    /// certificate from this CA can connect as any member, so use a dedicated CA for each group.
     /// </summary>
     public X509Certificate2? Authority { get; init; }
 
     /// <summary>
-    /// Gets the maximum size of a message in bytes: 64 MiB by default, 2 MiB to 1 GiB. It must be the same on all members. An entry must be
-    /// smaller than this value minus 1 KiB, otherwise the other members never receive it. Memory is allocated only for received data.
+    /// Gets the maximum message size in bytes, from 2 MiB to 1 GiB. The default is 64 MiB. It must match on all members, and entries must
+    /// be more than 1 KiB below it or they cannot be replicated. Memory is allocated only as data arrives.
     /// </summary>
     public int MaxMessageBytes { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Gets the maximum time to open a connection, or to send one chunk of a snapshot: 10 s by default, 100 ms to 10 min. A connection is
-    /// also closed if the other side does not confirm data within this time.
+    /// Gets the timeout for connecting, sending a snapshot chunk, or having sent data acknowledged, after which the connection is closed.
+    /// The range is 100 ms to 10 minutes. The default is 10 seconds.
     /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Gets the handler for requests from other members. Each connection calls it on a dedicated thread, so calls run in parallel and may
-    /// block. Its token is canceled when this transport stops. Null by default: requests are rejected.
+    /// Gets the handler for requests from other members, or null (the default) to reject them. Each connection calls it on a dedicated
+    /// thread, so calls run in parallel and may block. Its token is canceled when this transport stops.
     /// </summary>
     public Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? OnRequest { get; init; }
 
     /// <summary>
-    /// Gets the function that receives one line of text for each problem, for example a rejected connection. It runs on any thread and must
-    /// return quickly. Null by default: problems are not reported.
+    /// Gets an optional callback that receives a message for each problem, such as a rejected connection. It may run on any thread and must
+    /// return quickly.
     /// </summary>
     public Action<string>? OnProblem { get; init; }
 
-    /// <summary>
-    /// Gets the maximum time that a member needs to make a received snapshot durable, after its last chunk: 60 s by default.
-    /// </summary>
+    /// <summary>Gets how long to wait, after the last chunk, for the recipient to persist a snapshot. The default is 60 seconds.</summary>
     public TimeSpan SnapshotEndTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Gets the id of the history to which the log belongs; 0 if the group has none.</summary>
+    /// <summary>Gets the id of the history that the log belongs to, or 0 if the group has none.</summary>
     internal ulong History { get; init; }
 
     /// <summary>Gets the resolver for the host name in <see cref="Listen"/>.</summary>
     internal Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
-    /// <summary>Checks the options.</summary>
-    /// <exception cref="ArgumentException">An option is not valid. The message contains its name.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {
@@ -106,7 +104,7 @@ public sealed record TcpRaftTransportOptions
         );
     }
 
-    /// <summary>Gets the address for the other members; null if this member does not listen.</summary>
+    /// <summary>Gets the address advertised to other members, or null if this member does not listen.</summary>
     internal string? AdvertisedAddress => Address ?? Listen;
 
     private static void CheckAddress(string? address, string name)

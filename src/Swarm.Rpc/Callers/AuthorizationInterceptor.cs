@@ -6,15 +6,14 @@ using Grpc.Core.Interceptors;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Server interceptor that identifies the caller and rejects callers that may not call the method. The service reads the identity of the
-/// caller with <see cref="ServerCallContextExtensions.GetCaller"/>.
+/// A server interceptor that authenticates and authorizes callers. Services get the caller's identity from
+/// <see cref="ServerCallContextExtensions.GetCaller"/>.
 /// </summary>
 /// <remarks>
-/// A certificate is accepted if it belongs to this cluster (O), names a role (OU) and has not expired. Its node must not be removed from
-/// the cluster, and its client must not be revoked. Removal, demotion and revocation are checked again for each message that a caller
-/// sends, and for each message that a client or a manager receives. Only the certificate of a client can expire during a call.
-/// A manager that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
-/// Thread-safe.
+/// A certificate is accepted if it belongs to this cluster (O), specifies a role (OU), has not expired, and does not identify a removed
+/// node or revoked client. Removal, demotion and revocation are rechecked on every request message, and on every response message to a
+/// client or manager. Expiration is rechecked mid-call only for clients. A forwarded call carries the original caller's identity, which is
+/// trusted only if a manager sent it. Thread-safe.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
@@ -64,7 +63,7 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
         return caller;
     }
 
-    // A caller can open a stream, lose its rights, and send its first message only then.
+    // A caller can lose its permissions between opening a stream and sending the first message.
     private CheckedStreamReader<T> CheckRequests<T>(IAsyncStreamReader<T> requests, CallerIdentity caller, ServerCallContext context)
     {
         PeerIdentity peer = getPeer(context);
@@ -84,7 +83,7 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
         });
     }
 
-    // A stream can stay open for days. The streams of workers end with their sessions.
+    // Streams can stay open for days. Worker streams need no check because they close with the worker's session.
     private IServerStreamWriter<T> CheckResponses<T>(IServerStreamWriter<T> responses, CallerIdentity caller, ServerCallContext context)
     {
         string[] managers = authorizer.FindRequiredManagers(caller, context.Method);
@@ -103,23 +102,23 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
     }
 }
 
-/// <summary>Runs a check after each message of a request stream, and at its end. If the check throws, the service gets this error.</summary>
+/// <summary>
+/// Runs a check after each read from a request stream, including at end of stream. Exceptions from the check propagate to the service.
+/// </summary>
 internal sealed class CheckedStreamReader<T>(IAsyncStreamReader<T> inner, Action check) : IAsyncStreamReader<T>
 {
     public T Current => inner.Current;
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
-        // A read must end outside of the mailbox, or its caller could continue on the thread pool. See the remarks of Inbox.
+        // The read must complete outside the mailbox, or the caller could resume on the thread pool. See the remarks on Inbox.
         bool hasNext = await inner.MoveNext(cancellationToken).ConfigureAwait(false);
         check();
         return hasNext;
     }
 }
 
-/// <summary>
-/// Runs a check before each message of a response stream. If the check throws, the message is not sent and the call ends.
-/// </summary>
+/// <summary>Runs a check before each write to a response stream. If the check throws, the message is not sent and the call fails.</summary>
 internal sealed class CheckedStreamWriter<T>(IServerStreamWriter<T> inner, Action check) : IServerStreamWriter<T>
 {
     public WriteOptions? WriteOptions

@@ -6,11 +6,11 @@ using Grpc.Core.Interceptors;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// The tool and the user for which a program makes a call. The program sends both as metadata. They are only as reliable as this program,
-/// so they never replace its identity.
+/// The tool and user on whose behalf a call is made. Both are self-reported in call metadata, so they never replace the caller's
+/// authenticated identity.
 /// </summary>
-/// <param name="Tool">The tool, for example "dashboard". Empty if there is none.</param>
-/// <param name="User">The name of the user in this tool. Empty if there is none.</param>
+/// <param name="Tool">The tool name, such as "dashboard", or an empty string.</param>
+/// <param name="User">The user name within the tool, or an empty string.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CallOrigin(string Tool, string User = "")
 {
@@ -21,14 +21,16 @@ public sealed record CallOrigin(string Tool, string User = "")
     /// <summary>Reads the origin of a call.</summary>
     public static CallOrigin Read(Metadata headers) => new(Read(headers, ToolHeader), Read(headers, UserHeader));
 
-    /// <summary>Makes a name of another program safe for people: it is short, and cannot end a line or a remark in parentheses.</summary>
+    /// <summary>
+    /// Sanitizes a caller-supplied name for display by truncating it and removing characters such as line breaks and parentheses.
+    /// </summary>
     public static string Clean(string name) =>
         string.Concat(
                 name.Where(static c => char.IsLetterOrDigit(c) || c is ' ' or '.' or '-' or '_' or '@' or '+' or '\\').Take(MaxLength)
             )
             .Trim();
 
-    /// <summary>Creates an invoker whose calls have this origin.</summary>
+    /// <summary>Creates an invoker that adds this origin to every call.</summary>
     public CallInvoker AddTo(CallInvoker invoker) =>
         invoker.Intercept(headers =>
         {

@@ -12,21 +12,20 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
 {
     internal IReadOnlyList<string> VitalFeatureMethods => rules.VitalFeatureMethods;
 
-    /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
+    /// <summary>Gets a peer's role, or <c>None</c> if its certificate is not accepted.</summary>
     public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
 
-    /// <summary>Identifies the peer of a connection. A demoted manager counts as a worker, although it still has its certificate.</summary>
+    /// <summary>Gets a peer's role, treating a demoted manager as a worker even if it still holds a manager certificate.</summary>
     internal CallerRole GetCurrentRole(PeerIdentity peer) => WithStoredRole(Identify(peer, credentials.Current, out _), method: "").Role;
 
     /// <summary>
-    /// Checks whether the peer of a connection may call a method. This needs only the path of the request, so a server can reject the call
-    /// before it reads the body.
+    /// Checks whether a peer may call a method. Only the request path is needed, so a server can reject the call before reading the body.
     /// </summary>
-    /// <returns>The reason why the call is rejected. Null if it can be allowed.</returns>
+    /// <returns>The rejection status, or null if the call can proceed to full authorization.</returns>
     public Status? CheckPeer(PeerIdentity peer, string method, out CallerRole role)
     {
-        // A manager can forward the call of another node. AuthorizeCall then checks the original caller. For an unknown method, gRPC
-        // responds with Unimplemented. Newer nodes use this to find out what a manager supports.
+        // Let managers through: they may be forwarding, and AuthorizeCall checks the original caller. Let unknown methods through too,
+        // because newer nodes rely on gRPC's Unimplemented response for feature detection.
         AllowedCallers allowed = rules.Roles(method);
         CallerIdentity caller = WithStoredRole(Identify(ForMethod(peer, allowed), credentials.Current, out Problem problem), method);
         role = caller.Role;
@@ -38,7 +37,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
         catch (SwarmException e)
         {
-            // The role of workers is not known yet.
+            // The client role granted to workers is not known yet.
             return RpcErrors.ToRpcException(e).Status;
         }
     }
@@ -50,7 +49,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         NodeCredentials? own = credentials.Current;
         if (peer.IsLocal)
         {
-            // File permissions protect the socket, so a process that can open it has the identity of this node.
+            // File permissions protect the socket, so any process that can open it acts as this node.
             return new CallerIdentity(
                 own is { Role: NodeRole.Worker } ? CallerRole.Worker : CallerRole.Manager,
                 own?.NodeId ?? "",
@@ -83,7 +82,8 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
         else if (IsConsensus(method) && IsFormerManager(peer, caller, method))
         {
-            // It must learn that its member was removed. The services accept nothing else from a worker.
+            // Let a demoted manager through so that it learns of its removal from the Raft group. The services accept nothing else from a
+            // worker.
             return caller with { Role = CallerRole.Worker };
         }
 
@@ -100,12 +100,12 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         };
     }
 
-    /// <summary>Checks whether a client may still receive messages of an open call.</summary>
+    /// <summary>Verifies that a client is still authorized for an in-flight call.</summary>
     /// <param name="client">The client, from <see cref="AuthorizeCall"/>.</param>
-    /// <param name="peer">The peer of the connection. For a forwarded call, this is the manager that forwards it.</param>
+    /// <param name="peer">The connection's peer. For a forwarded call, this is the forwarding manager.</param>
     /// <exception cref="RpcException">
     /// PermissionDenied: the client was revoked, its certificate has expired, or the cluster no longer allows clients on workers.
-    /// Unavailable: clients on workers may now only read. A new call has the new role.
+    /// Unavailable: clients on workers are now read-only; retry to pick up the new role.
     /// </exception>
     internal void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
     {
@@ -135,15 +135,15 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
 
         if (role == CallerRole.ReadOnlyClient && client.Role == CallerRole.Client)
         {
-            // The messages of this call can contain data that the client may no longer read.
+            // The call's responses may contain data that the client is no longer allowed to read.
             throw RpcErrors.ToRpcException(
                 new SwarmException(SwarmErrorCode.Unavailable, "the cluster changed the permissions of workers. Start the call again")
             );
         }
     }
 
-    /// <summary>Checks whether a node may still send messages in an open call.</summary>
-    /// <returns>The new identity of a member of the consensus that was demoted during the call. Otherwise null.</returns>
+    /// <summary>Verifies that a node may still send messages on an in-flight call.</summary>
+    /// <returns>The updated identity if the caller is a Raft member that was demoted during the call; otherwise, null.</returns>
     /// <exception cref="RpcException">PermissionDenied: the node was removed from the cluster.</exception>
     internal CallerIdentity? CheckOpenCallOfNode(CallerIdentity node, PeerIdentity peer, string method)
     {
@@ -160,7 +160,10 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         return IsFormerManager(peer, node, method) && IsConsensus(method) ? node with { Role = CallerRole.Worker } : null;
     }
 
-    /// <summary>Gets the nodes that must stay managers while a call is open: the node that forwards it, and a caller that needs this role.</summary>
+    /// <summary>
+    /// Gets the nodes that must remain managers for the duration of a call: the forwarding node and, if the method requires that role, the
+    /// caller.
+    /// </summary>
     internal string[] FindRequiredManagers(CallerIdentity caller, string method)
     {
         if (caller.IsLocal || IsConsensus(method))
@@ -173,8 +176,8 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         return needsRole ? [.. forwarder, caller.NodeId] : forwarder;
     }
 
-    /// <summary>Checks that nodes were neither demoted nor removed.</summary>
-    /// <exception cref="RpcException">Unavailable: a node is no longer a manager. A new call has its new role.</exception>
+    /// <summary>Throws if any of the nodes has been demoted or removed.</summary>
+    /// <exception cref="RpcException">Unavailable: a node is no longer a manager. A retry uses its new role.</exception>
     internal void RequireManagers(string[] nodeIds)
     {
         foreach (string nodeId in nodeIds)
@@ -206,12 +209,12 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     private string GetExpiry(PeerIdentity peer) =>
         peer.NotAfter < time.GetUtcNow() ? $"the caller's certificate expired at {peer.NotAfter:u}" : "";
 
-    // A node that was off until its certificate expired can renew it. These methods are also open to callers without a certificate. All
-    // other methods reject an expired certificate.
+    // Let a node renew a certificate that expired while it was offline. Expiration is waived only for methods that anonymous callers can
+    // use anyway.
     private static PeerIdentity ForMethod(PeerIdentity peer, AllowedCallers allowed) =>
         peer.IsLastCertificate && allowed.HasFlag(AllowedCallers.Anyone) ? peer with { NotAfter = DateTimeOffset.MaxValue } : peer;
 
-    // A caller whose certificate is not accepted is treated as a caller without a certificate. Such a caller may still join.
+    // A caller whose certificate is rejected is treated as anonymous and can still join.
     private CallerIdentity Identify(PeerIdentity peer, NodeCredentials? own, out Problem found)
     {
         string problem;
@@ -252,8 +255,8 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         return caller with { RemoteAddress = peer.RemoteAddress };
     }
 
-    // A demoted manager keeps its certificate until it expires. The consensus has its own list of members, and must also work for a member
-    // whose state is old.
+    // A demoted manager's certificate stays valid until it expires, so check the stored role. Raft calls are exempt: Raft tracks membership
+    // itself and must work even when a member's state is stale.
     private CallerIdentity WithStoredRole(CallerIdentity caller, string method)
     {
         if (caller.Role == CallerRole.Manager && !IsConsensus(method) && rules.IsWorker(caller.NodeId))
@@ -273,7 +276,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         || method.StartsWith("/swarm.ext.v1.RaftLink/", StringComparison.Ordinal)
         || method.StartsWith("/docker.swarmkit.v1.Health/", StringComparison.Ordinal);
 
-    // A program on a worker has the certificate of its node. It can be a client if the cluster allows it.
+    // An application on a worker uses the node's certificate, and can act as a client if the cluster allows it.
     private CallerRole GetEffectiveRole(CallerIdentity caller, AllowedCallers allowed) =>
         caller.Role == CallerRole.Worker
         && !IsAllowed(caller.Role, allowed)
@@ -325,14 +328,14 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             _ => $"a {role.ToString().ToLowerInvariant()}",
         };
 
-    /// <summary>Why the certificate of a caller is not accepted. The text is empty if it is accepted.</summary>
+    /// <summary>The reason a caller's certificate was rejected. <c>Text</c> is empty if it was accepted.</summary>
     private readonly record struct Problem(string Text, bool IsRevoked);
 }
 
-/// <summary>Converts the roles of callers from and to the organizational units of certificates.</summary>
+/// <summary>Maps caller roles to and from certificate organizational units.</summary>
 internal static class CallerRoles
 {
-    /// <summary>Gets the role of an organizational unit. None if it names no role.</summary>
+    /// <summary>Gets the role for an organizational unit, or <c>None</c> if it is unrecognized.</summary>
     public static CallerRole Parse(string organizationalUnit) =>
         organizationalUnit switch
         {
@@ -344,7 +347,7 @@ internal static class CallerRoles
             _ => CallerRole.None,
         };
 
-    /// <summary>Gets the organizational unit of a role. Empty for None.</summary>
+    /// <summary>Gets the organizational unit for a role, or an empty string for <c>None</c>.</summary>
     public static string ToOrganizationalUnit(this CallerRole role) =>
         role switch
         {
@@ -356,17 +359,17 @@ internal static class CallerRoles
             _ => "",
         };
 
-    /// <summary>Gets whether the caller is a client, and not a node.</summary>
+    /// <summary>Checks whether the caller is a client rather than a node.</summary>
     public static bool IsClient(this CallerRole role) =>
         role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient;
 }
 
 /// <summary>A simple implementation of <see cref="ICallerIdentity"/>.</summary>
-/// <param name="NodeId">The id of the node or of the client. Empty for a caller without a certificate.</param>
-/// <param name="Organization">The id of the cluster. Empty for a caller without a certificate.</param>
-/// <param name="RemoteAddress">The address of the caller. Empty if it is unknown or if the caller is local.</param>
+/// <param name="NodeId">The node or client ID, or empty for an anonymous caller.</param>
+/// <param name="Organization">The cluster ID, or empty for an anonymous caller.</param>
+/// <param name="RemoteAddress">The caller's address, or empty if unknown or local.</param>
 /// <param name="IsLocal">True if the call came from this node.</param>
-/// <param name="ForwardedBy">The id of the manager that forwarded the call. Empty if the call was not forwarded.</param>
+/// <param name="ForwardedBy">The forwarding manager's ID, or empty if the call was not forwarded.</param>
 internal sealed record CallerIdentity(
     CallerRole Role,
     string NodeId = "",

@@ -1,24 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Rpc;
 
-/// <summary>The role that the caller's certificate states.</summary>
+/// <summary>The role specified in the caller's certificate.</summary>
 public enum CallerRole
 {
-    /// <summary>The caller has no certificate, for example a node that joins.</summary>
+    /// <summary>A caller without a certificate, such as a joining node.</summary>
     None,
 
-    /// <summary>A worker of this cluster.</summary>
+    /// <summary>A worker in this cluster.</summary>
     Worker,
 
-    /// <summary>A manager of this cluster.</summary>
+    /// <summary>A manager in this cluster.</summary>
     Manager,
 
-    /// <summary>A client that may read and change this cluster. A client is a program that is not a node.</summary>
+    /// <summary>A client (an application that is not a node) with read and write access to the cluster.</summary>
     Client,
 
-    /// <summary>A client that may only read.</summary>
+    /// <summary>A client with read-only access.</summary>
     ReadOnlyClient,
 
-    /// <summary>A client that may call only the methods that features open to it.</summary>
+    /// <summary>A client limited to the methods that features explicitly allow for this role.</summary>
     RestrictedClient,
 }

@@ -2,8 +2,8 @@
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Selects the connection to close when there are too many. It selects the oldest connection of the source with the most connections. So
-/// one source cannot exclude other sources, and a new connection always has time for a few calls. Not thread-safe.
+/// Chooses which connection to evict when a limit is exceeded: the oldest one from the source that has the most. This keeps one source from
+/// crowding out others and gives new connections time to make a few calls. Not thread-safe.
 /// </summary>
 /// <param name="max">The maximum number of connections.</param>
 internal sealed class ConnectionLimiter(int max)
@@ -15,9 +15,9 @@ internal sealed class ConnectionLimiter(int max)
     public int Count => _connections.Count;
 
     /// <summary>Adds a connection.</summary>
-    /// <param name="connection">The id of the connection. Later connections have higher ids.</param>
+    /// <param name="connection">The connection ID. IDs must increase monotonically.</param>
     /// <param name="source">The source of the connection.</param>
-    /// <returns>The connection to close, which is already removed. Null if there are not too many.</returns>
+    /// <returns>The evicted connection, which the caller must close, or null if the limit was not exceeded.</returns>
     public long? Add(long connection, ulong source)
     {
         if (!_sources.TryGetValue(source, out LinkedList<long>? ids))

@@ -5,7 +5,7 @@ using System.Net;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Closes connections when there are too many of one kind. A <see cref="ConnectionLimiter"/> selects them. Thread-safe.</summary>
+/// <summary>Enforces a connection limit by closing the connections that a <see cref="ConnectionLimiter"/> selects. Thread-safe.</summary>
 /// <param name="max">The maximum number of connections.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConnectionQuota(int max)
@@ -15,9 +15,9 @@ public sealed class ConnectionQuota(int max)
     private readonly Dictionary<long, Action> _connections = [];
     private long _lastId;
 
-    /// <summary>Counts a connection until the result is disposed. This can close another connection.</summary>
-    /// <param name="peer">The other side of the connection.</param>
-    /// <param name="close">Closes the connection. It is called on any thread.</param>
+    /// <summary>Counts a connection against the quota until the result is disposed. This may evict another connection.</summary>
+    /// <param name="peer">The remote endpoint.</param>
+    /// <param name="close">Closes the connection. May be called on any thread.</param>
     public IDisposable Enter(EndPoint? peer, Action close)
     {
         Action? closeExcess = null;
@@ -37,8 +37,7 @@ public sealed class ConnectionQuota(int max)
     }
 
     /// <summary>
-    /// Gets a number for the machine or site of a peer: its IPv4 address, or the first 64 bits of its IPv6 address. One site can use all
-    /// IPv6 addresses with the same first 64 bits.
+    /// Gets a key for a peer's machine or site: its IPv4 address or its IPv6 /64 prefix, since one site can use an entire /64.
     /// </summary>
     internal static ulong SourceOf(EndPoint? endPoint)
     {

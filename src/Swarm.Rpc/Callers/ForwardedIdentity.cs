@@ -5,10 +5,10 @@ using Grpc.Core;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// The identity of the original caller of a forwarded call. A manager that forwards a call to the leader sends it as metadata, with the
-/// names that SwarmKit uses. A server accepts this metadata only from managers of the same cluster.
+/// The original caller's identity, which a manager sends as SwarmKit-compatible metadata when forwarding a call to the leader. Servers
+/// accept this metadata only from managers in the same cluster.
 /// </summary>
-/// <param name="Subject">The subject of the original caller's certificate. Null if that caller has no certificate.</param>
+/// <param name="Subject">The original caller's certificate subject, or null if the caller is anonymous.</param>
 /// <param name="RemoteAddress">The address of the original caller.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ForwardedIdentity(CertificateSubject? Subject, string RemoteAddress)
@@ -26,10 +26,8 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
     internal string CertificateDigest { get; init; } = "";
 
     /// <summary>Creates the metadata for a forwarded call.</summary>
-    /// <param name="caller">
-    /// The original caller. A local caller is not included: the call then has the identity of the forwarding manager.
-    /// </param>
-    /// <param name="peer">The address of the connection on which the call arrived.</param>
+    /// <param name="caller">The original caller. A local caller is omitted, so the call uses the forwarding manager's identity.</param>
+    /// <param name="peer">The peer address of the incoming connection.</param>
     /// <returns>The metadata to send.</returns>
     public static Metadata Write(ICallerIdentity caller, string peer)
     {
@@ -52,22 +50,22 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
     }
 
     /// <summary>
-    /// Checks whether a header belongs to the identity of a forwarded call. A manager that forwards a call must not copy these headers from
-    /// the request.
+    /// Checks whether a header is reserved for the forwarded identity. A forwarding manager must not copy these headers from the incoming
+    /// request.
     /// </summary>
-    /// <param name="key">The name of the header, in lower case.</param>
-    /// <returns>True if it belongs to the identity.</returns>
+    /// <param name="key">The lowercase header name.</param>
+    /// <returns>True if the header is reserved.</returns>
     public static bool IsPart(string key) => key is Marker or Name or Organization or Unit or Digest or Address or Redirect or Detour;
 
-    /// <summary>Gets the address of the connection on which a call arrived at the manager that forwarded it.</summary>
-    /// <returns>The address that the manager sent. Empty if the call was not forwarded.</returns>
+    /// <summary>Gets the address from which the forwarding manager received the call.</summary>
+    /// <returns>The address, or an empty string if the call was not forwarded.</returns>
     public static string RedirectedFrom(Metadata headers)
     {
         ArgumentNullException.ThrowIfNull(headers);
         return headers.GetValue(Redirect) ?? "";
     }
 
-    /// <summary>Changes the headers of a forwarded call so that the receiver can forward it once more, straight to the leader.</summary>
+    /// <summary>Marks a forwarded call as a detour, allowing the receiver to forward it once more, directly to the leader.</summary>
     /// <param name="headers">The result of <see cref="Write"/>.</param>
     public static void MarkAsDetour(Metadata headers)
     {
@@ -76,7 +74,9 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
         headers.Add(Detour, "true");
     }
 
-    /// <summary>Checks whether a call is on a detour. It must not take a second one, which could form a loop.</summary>
+    /// <summary>
+    /// Checks whether a call was routed through an intermediate manager. Only one such detour is allowed, to prevent loops.
+    /// </summary>
     /// <returns>True if <see cref="MarkAsDetour"/> marked the call.</returns>
     public static bool IsDetour(Metadata headers) => headers.Any(static h => h.Key == Detour);
 
@@ -84,10 +84,10 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
     /// <returns>True if the call was forwarded.</returns>
     public static bool IsForwarded(Metadata headers) => headers.Any(h => h.Key == Redirect);
 
-    /// <summary>Reads the identity of the original caller from the headers of a forwarded call.</summary>
-    /// <param name="headers">The headers of the call.</param>
+    /// <summary>Reads the original caller's identity from a forwarded call's headers.</summary>
+    /// <param name="headers">The request headers.</param>
     /// <param name="identity">The identity of the original caller.</param>
-    /// <returns>False if the headers contain no identity. The sender then made the call itself.</returns>
+    /// <returns>False if the headers contain no identity, meaning that the sender is the original caller.</returns>
     internal static bool TryRead(Metadata headers, out ForwardedIdentity identity)
     {
         ArgumentNullException.ThrowIfNull(headers);
@@ -100,7 +100,7 @@ public sealed record ForwardedIdentity(CertificateSubject? Subject, string Remot
         string name = headers.GetValue(Name) ?? "";
         if (name.Length > 0)
         {
-            // A certificate can have several units. Use the unit that names a role.
+            // A certificate can have several OUs. Use the one that specifies a role.
             string[] units = [.. headers.GetAll(Unit).Select(u => u.Value)];
             string unit = units.FirstOrDefault(u => CallerRoles.Parse(u) != CallerRole.None) ?? "";
             identity = identity with

@@ -4,7 +4,7 @@ using System.ComponentModel;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// The identity of a caller. If a manager forwarded the call, this is the identity of the original caller, not of the manager. Immutable.
+/// An immutable caller identity. For a forwarded call, it identifies the original caller rather than the forwarding manager.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ICallerIdentity
@@ -12,28 +12,26 @@ public interface ICallerIdentity
     /// <summary>Gets the role of the caller.</summary>
     CallerRole Role { get; }
 
-    /// <summary>Gets the id of the node or of the client. Empty for a caller without a certificate.</summary>
+    /// <summary>Gets the node or client ID, or an empty string for an anonymous caller.</summary>
     string NodeId { get; }
 
-    /// <summary>Gets the id of the cluster. Empty for a caller without a certificate.</summary>
+    /// <summary>Gets the cluster ID, or an empty string for an anonymous caller.</summary>
     string Organization { get; }
 
     /// <summary>
-    /// Gets the address of the caller, IP:PORT. In memory, it is the name of a host. Empty if it is unknown or if the caller is local.
+    /// Gets the caller's address as IP:PORT (a host name for in-memory calls), or an empty string if it is unknown or the caller is local.
     /// </summary>
     string RemoteAddress { get; }
 
-    /// <summary>
-    /// Gets whether the call came over the control socket or from this process. The identity is then the identity of this node.
-    /// </summary>
+    /// <summary>Gets whether the call came from the control socket or this process. Local callers act as this node.</summary>
     bool IsLocal { get; }
 
-    /// <summary>Gets the id of the manager that forwarded the call. Empty if the call was not forwarded.</summary>
+    /// <summary>Gets the forwarding manager's ID, or an empty string if the call was not forwarded.</summary>
     string ForwardedBy { get; }
 
     /// <summary>
-    /// Gets the digest of the caller's certificate, from <see cref="PemCertificates.GetDigest"/>. Empty for a caller without a certificate,
-    /// and if a manager of SwarmKit forwarded the call.
+    /// Gets the caller's certificate digest (see <see cref="PemCertificates.GetDigest"/>), or an empty string if the caller is anonymous or
+    /// a SwarmKit manager forwarded the call.
     /// </summary>
     string CertificateDigest { get; }
 }

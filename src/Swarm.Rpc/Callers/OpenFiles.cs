@@ -5,8 +5,9 @@ using System.Globalization;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Divides the files that this process may open among its listeners. Each connection is a file. Without free files, a manager cannot write
-/// its log, and .NET cannot start a thread. So all listeners that strangers reach get at most three quarters together. Thread-safe.
+/// Divides the process's file descriptors among its listeners. Each connection uses one, and if they run out, a manager cannot write its
+/// log and .NET cannot start threads. Listeners open to unauthenticated peers therefore share at most three quarters of the limit.
+/// Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class OpenFiles
@@ -14,19 +15,19 @@ public static class OpenFiles
     private const string LinuxLimits = "/proc/self/limits";
     private const string LinuxName = "Max open files";
 
-    // The limit of macOS, and the assumption if the limit of Linux cannot be read.
+    // The macOS limit, also used as a fallback if the Linux limit cannot be read.
     private const int UsualLimit = 10_240;
 
-    /// <summary>Gets the number of files that this process may open.</summary>
+    /// <summary>Gets the process's open file limit.</summary>
     internal static int Limit { get; } = ReadLimit();
 
-    /// <summary>Gets the maximum number of clients of a gateway. It can have the same number of connections to tasks.</summary>
+    /// <summary>Gets the maximum number of client connections to a gateway, which can open as many again to tasks.</summary>
     public static int ForGateway => Limit / 4;
 
-    /// <summary>Gets the maximum number of connections of each other listener that strangers reach.</summary>
+    /// <summary>Gets the connection limit for any other listener open to unauthenticated peers.</summary>
     public static int ForListener => Math.Clamp(Limit / 32, 8, 2048);
 
-    /// <summary>Gets the maximum number of connections of callers with a certificate of the cluster.</summary>
+    /// <summary>Gets the connection limit for callers with a cluster certificate.</summary>
     public static int ForNodes => Limit / 4 * 3;
 
     private static int ReadLimit()

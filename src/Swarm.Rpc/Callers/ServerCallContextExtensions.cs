@@ -4,17 +4,16 @@ using Grpc.Core;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Extension methods that give services the identity of the caller.</summary>
+/// <summary>Extension methods for accessing the caller's identity from a service.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ServerCallContextExtensions
 {
     private static readonly object Key = new();
 
     /// <summary>
-    /// Gets the identity of the caller. It is set before the service runs. It works in the same way over TLS, the control socket and in
-    /// memory.
+    /// Gets the caller's identity, which is set before the service runs for TLS, control socket and in-memory calls alike.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The service is not served by this package.</exception>
+    /// <exception cref="InvalidOperationException">The service is not hosted by a Swarm server.</exception>
     public static ICallerIdentity GetCaller(this ServerCallContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -23,11 +22,11 @@ public static class ServerCallContextExtensions
             : throw new InvalidOperationException("this call has no caller identity. Serve the service with RpcServer.");
     }
 
-    /// <summary>Gets the identity of the caller. Null if code calls the service directly, without a server.</summary>
+    /// <summary>Gets the caller's identity, or null if the service was invoked directly rather than through a server.</summary>
     public static ICallerIdentity? FindCaller(this ServerCallContext context) =>
         context.UserState.TryGetValue(Key, out object? caller) ? (ICallerIdentity)caller : null;
 
-    /// <summary>Sets the identity of the caller. Interceptors for authorization use it, and tests that call a service directly.</summary>
+    /// <summary>Sets the caller's identity. Used by authorization interceptors and by tests that invoke a service directly.</summary>
     internal static void SetCaller(this ServerCallContext context, ICallerIdentity caller)
     {
         ArgumentNullException.ThrowIfNull(context);

@@ -5,7 +5,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>The client side of a call in memory or on a link: its streams, its status and its deadline. Thread-safe.</summary>
+/// <summary>The client side of an in-memory or link call, tracking its streams, status and deadline. Thread-safe.</summary>
 internal abstract class ClientCall : IDisposable
 {
     private readonly Lock _gate = new();
@@ -29,7 +29,7 @@ internal abstract class ClientCall : IDisposable
 
     public Metadata Trailers => _status is null ? throw new InvalidOperationException("the call has not ended yet") : _trailers;
 
-    /// <summary>Sends a message. Waits until the window has space.</summary>
+    /// <summary>Sends a message, waiting for space in the flow-control window.</summary>
     public Task WriteAsync(Packet message) =>
         _halfClosed
             ? Task.FromException(new InvalidOperationException("the stream is completed, so you cannot write to it"))
@@ -41,13 +41,13 @@ internal abstract class ClientCall : IDisposable
         SendCompletion();
     }
 
-    /// <summary>Processes the headers that the server sent.</summary>
+    /// <summary>Handles the response headers.</summary>
     public void OnHeaders(Metadata headers) => _headers.TrySetResult(headers);
 
-    /// <summary>Processes the status that the server sent at the end of the call.</summary>
+    /// <summary>Handles the server's final status.</summary>
     public void OnEnd(Status status, Metadata trailers) => End(status, trailers, discard: false);
 
-    /// <summary>Ends the call because the connection could not be opened or was interrupted.</summary>
+    /// <summary>Fails the call because the connection could not be established or was lost.</summary>
     public void Fail(SwarmException reason) =>
         End(new Status(RpcErrors.ToStatusCode(reason.Code), reason.Message, reason), [], discard: true);
 
@@ -56,11 +56,13 @@ internal abstract class ClientCall : IDisposable
 
     public void Dispose() => Stop(StatusCode.Cancelled, "the caller disposed the call");
 
-    /// <summary>Gets the time until the deadline. A request contains this time, as grpc-timeout does, because the server's clock can differ.</summary>
+    /// <summary>
+    /// Gets the time remaining until the deadline. As with grpc-timeout, requests carry a relative time to tolerate clock skew.
+    /// </summary>
     protected static TimeSpan? GetTimeout(CallOptions call, TimeProvider time) =>
         call.Deadline is { } deadline && deadline != DateTime.MaxValue ? deadline.ToUniversalTime() - time.GetUtcNow().UtcDateTime : null;
 
-    /// <summary>Ends the call at its deadline, and at the cancellation of its token.</summary>
+    /// <summary>Arranges to abort the call when its deadline expires or its token is canceled.</summary>
     protected void Watch(Mailbox mailbox, TimeSpan? timeout, CancellationToken cancellationToken)
     {
         if (timeout is { } wait)
@@ -92,7 +94,7 @@ internal abstract class ClientCall : IDisposable
     /// <summary>Called after the caller has read a message.</summary>
     protected abstract void OnTaken();
 
-    /// <summary>Called once, when the call has its status. A write that waits must fail with <see cref="Error"/>.</summary>
+    /// <summary>Called once, when the call completes. Implementations must fail any pending write with <see cref="Error"/>.</summary>
     protected abstract void OnEnded();
 
     private void Stop(StatusCode code, string text)

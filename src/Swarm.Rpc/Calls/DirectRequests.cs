@@ -5,10 +5,10 @@ using Grpc.Core.Interceptors;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Client interceptor that passes requests to a server in the same process as objects. Other requests are serialized.</summary>
+/// <summary>A client interceptor that passes requests to an in-process server as objects instead of serializing them.</summary>
 /// <remarks>
-/// The leader stores the object that it receives, and the other managers parse its bytes. So only use this for requests that are equal to
-/// their parsed bytes: no text contains half of a surrogate pair, and no byte string wraps a buffer that can change.
+/// The leader stores the object as is, while the other managers deserialize it. Use this only for requests that round-trip exactly: no
+/// strings with unpaired surrogates, and no byte strings that wrap mutable buffers.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DirectRequests : Interceptor

@@ -6,17 +6,17 @@ using Grpc.Core;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The metadata of reads that accept an earlier state. While the managers have no leader, nobody knows the current state. Then a manager
-/// responds with the state that it has, and adds the time since which there is no leader. Managers of SwarmKit ignore this metadata.
+/// Call metadata for stale reads. While there is no leader, the current state is unknown, so a manager answers these reads from its local
+/// state and reports when the leader was lost. SwarmKit managers ignore this metadata.
 /// </summary>
 public static class EarlierState
 {
     private const string AcceptHeader = "swarm-accept-earlier-state";
     private const string SinceTrailer = "swarm-no-leader-since";
 
-    /// <summary>Adds the header of a call that accepts an earlier state.</summary>
-    /// <param name="headers">The other headers of the call.</param>
-    /// <returns>New headers.</returns>
+    /// <summary>Adds the header that opts a call in to stale reads.</summary>
+    /// <param name="headers">The existing request headers.</param>
+    /// <returns>A new header collection.</returns>
     public static Metadata Accept(Metadata? headers)
     {
         var all = new Metadata { { AcceptHeader, "true" } };
@@ -28,10 +28,10 @@ public static class EarlierState
         return all;
     }
 
-    /// <summary>Checks whether the caller accepts an earlier state.</summary>
-    /// <param name="headers">The headers of the call.</param>
-    /// <returns>True if the caller accepts it.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Checks whether the caller accepts stale reads.</summary>
+    /// <param name="headers">The request headers.</param>
+    /// <returns>True if the caller opted in.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsAccepted(Metadata headers)
     {
@@ -39,27 +39,27 @@ public static class EarlierState
         return headers.Get(AcceptHeader) is not null;
     }
 
-    /// <summary>Marks the response of a call as an earlier state. Then the service must read the state of this manager.</summary>
-    /// <param name="context">The context of the call.</param>
-    /// <param name="noLeaderSince">The time since which there is no leader.</param>
+    /// <summary>Marks the response as stale, which tells the service to read this manager's local state.</summary>
+    /// <param name="context">The call context.</param>
+    /// <param name="noLeaderSince">The time at which the leader was lost.</param>
     public static void Use(ServerCallContext context, DateTimeOffset noLeaderSince)
     {
         ArgumentNullException.ThrowIfNull(context);
         context.ResponseTrailers.Add(SinceTrailer, noLeaderSince.ToString("O", CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Checks whether the service must read the state of this manager, because there is no leader.</summary>
-    /// <param name="context">The context of the call.</param>
-    /// <returns>True after a call of <see cref="Use"/>.</returns>
+    /// <summary>Checks whether the service must read this manager's local state because there is no leader.</summary>
+    /// <param name="context">The call context.</param>
+    /// <returns>True if <see cref="Use"/> has been called.</returns>
     public static bool IsUsed(ServerCallContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
         return context.ResponseTrailers.Get(SinceTrailer) is not null;
     }
 
-    /// <summary>Reads the mark of a response.</summary>
-    /// <param name="trailers">The trailers of the response.</param>
-    /// <returns>The time since which there is no leader. Null if the response contains the current state.</returns>
+    /// <summary>Reads the stale-read marker from a response.</summary>
+    /// <param name="trailers">The response trailers.</param>
+    /// <returns>The time at which the leader was lost, or null if the response is up to date.</returns>
     public static DateTimeOffset? Find(Metadata trailers)
     {
         ArgumentNullException.ThrowIfNull(trailers);

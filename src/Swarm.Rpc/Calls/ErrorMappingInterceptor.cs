@@ -9,8 +9,8 @@ using Swarm.Core;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Server interceptor that converts exceptions of a service into gRPC statuses. Unexpected exceptions become Internal: their details are
-/// logged, but not sent to the caller.
+/// A server interceptor that maps service exceptions to gRPC statuses. Unexpected exceptions become Internal; their details are logged but
+/// not sent to the caller.
 /// </summary>
 /// <param name="logger">Receives the details of unexpected exceptions.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -88,7 +88,7 @@ public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercepto
     {
         var requests = RequestStream<TRequest>.Create(requestStream);
 
-        // Services of other calls write only in the method itself.
+        // Only duplex calls need this wrapper; other handlers never write after returning.
         ResponseStream<TResponse>? responses = requests is null ? null : new ResponseStream<TResponse>(responseStream);
         try
         {
@@ -121,7 +121,7 @@ public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercepto
 
         if (context.CancellationToken.IsCancellationRequested)
         {
-            // The caller has disconnected. Exceptions that the service throws after that are not relevant.
+            // The caller has disconnected, so the exception no longer matters.
             return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
         }
 

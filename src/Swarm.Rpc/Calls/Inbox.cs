@@ -3,15 +3,17 @@ using Grpc.Core;
 
 namespace Swarm.Rpc;
 
-/// <summary>The received messages of a stream that were not read yet. The sender's window limits their number. Thread-safe.</summary>
+/// <summary>Buffers a stream's unread messages, bounded by the sender's flow-control window. Thread-safe.</summary>
 /// <remarks>
-/// <c>ReadAllAsync</c> of gRPC awaits without the synchronization context of the mailbox. If such a continuation completes under a
-/// synchronization context, it runs on the thread pool, and the run is no longer deterministic. So if the mailbox does not use the thread
-/// pool, readers complete without a synchronization context. These continuations then run immediately on the same thread. Continuations
-/// that belong to a mailbox are posted to it.
+/// gRPC's <c>ReadAllAsync</c> awaits without capturing the mailbox's synchronization context. Completing that await while a context is
+/// current would queue the continuation to the thread pool and break determinism. For mailboxes that don't use the thread pool, reads are
+/// therefore completed with the context cleared, so such continuations run inline. Continuations that captured a mailbox are still posted
+/// to it.
 /// </remarks>
-/// <param name="inPlace">True if readers complete without a synchronization context. Their continuations must not be code of the application.</param>
-/// <param name="taken">Called after each message that the reader took, so that the sender can send another message.</param>
+/// <param name="inPlace">
+/// True to complete reads inline, without a synchronization context. The continuations must not run application code.
+/// </param>
+/// <param name="taken">Called each time a message is consumed, so that the sender can send another.</param>
 internal sealed class Inbox(bool inPlace, Action taken)
 {
     private readonly Lock _gate = new();
@@ -48,15 +50,15 @@ internal sealed class Inbox(bool inPlace, Action taken)
             }
             catch (Exception e)
             {
-                // A message that cannot be parsed is an error of the reader, not of the mailbox.
+                // Report parse failures to the reader rather than faulting the mailbox.
                 w.Done.TrySetException(e);
             }
         });
     }
 
-    /// <summary>Ends the stream.</summary>
-    /// <param name="error">Creates the exception for reads after the end. Returns null if the stream ended normally.</param>
-    /// <param name="discard">True to delete messages that were not read yet.</param>
+    /// <summary>Completes the stream.</summary>
+    /// <param name="error">Returns the exception for reads past the end, or null if the stream completed normally.</param>
+    /// <param name="discard">True to discard unread messages.</param>
     public void End(Func<Exception?> error, bool discard)
     {
         Waiter? waiter;
@@ -205,6 +207,6 @@ internal sealed class InboxReader<T> : IAsyncStreamReader<T>
 
     public T Current { get; private set; } = default!;
 
-    // Not an async method. The remarks of Inbox explain why.
+    // Intentionally not async. See the remarks on Inbox.
     public Task<bool> MoveNext(CancellationToken cancellationToken) => _inbox.MoveNextAsync(_take, cancellationToken);
 }

@@ -5,7 +5,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>The methods of a listener, as functions that process packets.</summary>
+/// <summary>Maps a listener's method names to packet handlers.</summary>
 internal sealed class MethodTable(int maxResponseSize, bool passesObjects) : ServiceBinderBase
 {
     private readonly Dictionary<string, Func<ServerCall, ServerContext, Task>> _methods = new(StringComparer.Ordinal);
@@ -27,7 +27,7 @@ internal sealed class MethodTable(int maxResponseSize, bool passesObjects) : Ser
         }
     }
 
-    /// <summary>Adds services, with the checks of their callers and the conversion of their errors.</summary>
+    /// <summary>Adds services, wrapping them with authorization and error mapping.</summary>
     public void AddAll(IEnumerable<ServerServiceDefinition> services, CallerAuthorizer authorizer, ILogger logger)
     {
         var authorization = new AuthorizationInterceptor(authorizer, static context => ((ServerContext)context).PeerIdentity);

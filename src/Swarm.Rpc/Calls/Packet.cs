@@ -6,9 +6,7 @@ using Grpc.Core;
 
 namespace Swarm.Rpc;
 
-/// <summary>
-/// A message on its way: its bytes, or a deep copy of the object. So the sender and the receiver never share an object that can change.
-/// </summary>
+/// <summary>A message in transit, held as bytes or a deep copy so that sender and receiver never share mutable state.</summary>
 internal sealed class Packet
 {
     private readonly object _content;
@@ -19,16 +17,16 @@ internal sealed class Packet
         Size = size;
     }
 
-    /// <summary>Gets the size that the message has on a real network.</summary>
+    /// <summary>Gets the serialized size of the message.</summary>
     public int Size { get; }
 
-    /// <summary>Gets the bytes of a message that is not passed as an object.</summary>
+    /// <summary>Gets the serialized message. Not valid for messages passed as objects.</summary>
     public byte[] Bytes => (byte[])_content;
 
-    /// <summary>Creates the packet for received bytes, which then belong to it.</summary>
+    /// <summary>Creates a packet that takes ownership of the received bytes.</summary>
     public static Packet Of(byte[] bytes) => new(bytes, bytes.Length);
 
-    /// <summary>Creates the packet for a message. The sender can change its message afterwards.</summary>
+    /// <summary>Creates a packet from a message, which the sender can safely modify afterward.</summary>
     /// <exception cref="RpcException">ResourceExhausted: the message is too large.</exception>
     public static Packet Of<T>(T message, Marshaller<T> marshaller, int maxSize, bool asObject)
     {
@@ -44,14 +42,14 @@ internal sealed class Packet
         return new Packet(bytes, CheckSize(bytes.Length, maxSize));
     }
 
-    /// <summary>Gets the message. It belongs to the receiver, so call this only once.</summary>
+    /// <summary>Gets the message and transfers ownership to the receiver. Call only once.</summary>
     public T Open<T>(Marshaller<T> marshaller) =>
         _content switch
         {
             byte[] bytes => marshaller.ContextualDeserializer(new Deserialization(bytes)),
             T message => message,
 
-            // The two sides use different types for the same bytes, as the stream of networks does.
+            // The two sides use different but wire-compatible types, as in the networks stream.
             _ => marshaller.ContextualDeserializer(new Deserialization(((IMessage)_content).ToByteArray())),
         };
 

@@ -5,10 +5,10 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>The call invoker for generated clients, in memory and on links.</summary>
+/// <summary>The call invoker that generated clients use for in-memory and link calls.</summary>
 /// <param name="begin">Starts a call.</param>
 /// <param name="maxMessageSize">The maximum size of a request, in bytes.</param>
-/// <param name="passesObjects">True if <see cref="DirectRequests"/> are not serialized.</param>
+/// <param name="passesObjects">True to skip serialization for <see cref="DirectRequests"/>.</param>
 internal sealed class PacketCallInvoker(Func<IMethod, CallOptions, ClientCall> begin, int maxMessageSize, bool passesObjects) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
@@ -120,7 +120,7 @@ internal sealed class PacketCallInvoker(Func<IMethod, CallOptions, ClientCall> b
         Packet response = await call.Inbox.ReadAsync()
             ?? throw new RpcException(new Status(StatusCode.Internal, "the server ended the call without a response"));
 
-        // The response is valid only if the status at the end is OK.
+        // The response is valid only if the final status is OK.
         await call.Inbox.ReadAsync();
         return response.Open(marshaller);
     }

@@ -5,10 +5,10 @@ using Swarm.Rpc.InMemory;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The requests of a call, for a service that can end the call while it still waits for a request. The server uses the memory of an ended
-/// call for the next call of the connection. A read that continued after the end could take the request of that call.
+/// Guards a request stream for services that may return with a read still pending. The server reuses a completed call's resources for the
+/// next call on the connection, so a leftover read could consume that call's request.
 /// </summary>
-/// <param name="inner">The requests as they arrive from the network.</param>
+/// <param name="inner">The underlying request stream.</param>
 #pragma warning disable CA1001 // The token source has no timer, and a service can still cancel a read after the end.
 internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStreamReader<T>
 #pragma warning restore CA1001
@@ -20,10 +20,10 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
 
     public T Current => inner.Current;
 
-    /// <summary>Creates a stream.</summary>
-    /// <param name="requests">The requests as they arrive.</param>
+    /// <summary>Wraps a request stream if its transport requires it.</summary>
+    /// <param name="requests">The stream to wrap.</param>
     /// <returns>
-    /// Null for links and in-memory connections. They need no such stream, and it would continue outside of the mailbox of the service.
+    /// The wrapper, or null for link and in-memory calls, where it is unnecessary and would resume outside the service's mailbox.
     /// </returns>
     public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) =>
         requests is InboxReader<T> ? null : new RequestStream<T>(requests);
@@ -45,7 +45,7 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
                 );
             }
 
-            // The read must not need the mailbox of the service, because the mailbox can end before the call.
+            // Don't capture the service's mailbox, which may shut down before the call completes.
             SynchronizationContext? context = SynchronizationContext.Current;
             SynchronizationContext.SetSynchronizationContext(null);
             try
@@ -61,8 +61,8 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
         return next.IsCompletedSuccessfully ? next : AwaitAsync(next, cancellationToken);
     }
 
-    /// <summary>Ends a read that still waits for a request. Call this when the service has ended the call.</summary>
-    /// <returns>A task that completes when nothing reads from the connection.</returns>
+    /// <summary>Cancels any pending read. Call this after the service method returns.</summary>
+    /// <returns>A task that completes when no read is pending.</returns>
     public async Task EndAsync()
     {
         Task<bool> reading;
@@ -91,8 +91,8 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
         }
         catch (IOException e)
         {
-            // The stream throws before the call counts as cancelled. A manager that becomes a worker disconnects this way. This is not a
-            // defect.
+            // On disconnect, the stream throws before the call is marked as canceled. This is expected, for example when a manager is
+            // demoted.
             throw new RpcException(new Status(StatusCode.Cancelled, "the caller disconnected during the call", e));
         }
         finally

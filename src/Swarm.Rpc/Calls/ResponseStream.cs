@@ -4,11 +4,10 @@ using Grpc.Core;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The responses of a call, for a service that can end the call while another of its tasks still writes a response. The server uses the
-/// memory of an ended call for the next call of the connection. A write that continued after the end could damage the responses of that
-/// call.
+/// Guards a response stream for services that may return while another task is still writing. The server reuses a completed call's
+/// resources for the next call on the connection, so a leftover write could corrupt that call's responses.
 /// </summary>
-/// <param name="inner">Sends the responses to the network. It must support the cancellation of writes.</param>
+/// <param name="inner">The underlying response stream, which must support canceling writes.</param>
 #pragma warning disable CA1001 // The token source has no timer, and a write can still use its token after the end.
 internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerStreamWriter<T>
 #pragma warning restore CA1001
@@ -39,7 +38,7 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
                 );
             }
 
-            // The write must not need the mailbox of the service, because the mailbox can end before the call.
+            // Don't capture the service's mailbox, which may shut down before the call completes.
             SynchronizationContext? context = SynchronizationContext.Current;
             SynchronizationContext.SetSynchronizationContext(null);
             try
@@ -58,10 +57,10 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
     }
 
     /// <summary>
-    /// Ends a write that still waits for the client. This interrupts the call, so the client receives an error instead of the result of the
-    /// call. Call this when the service has ended the call.
+    /// Cancels any pending write, in which case the call is aborted and the client receives an error instead of the result. Call this after
+    /// the service method returns.
     /// </summary>
-    /// <returns>A task that completes when nothing writes to the connection.</returns>
+    /// <returns>A task that completes when no write is pending.</returns>
     public async Task EndAsync()
     {
         Task writing;
@@ -73,7 +72,7 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
 
         if (!writing.IsCompleted)
         {
-            // If the client does not read, the write would otherwise never end.
+            // The write would otherwise hang if the client has stopped reading.
             await _end.CancelAsync();
             await writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

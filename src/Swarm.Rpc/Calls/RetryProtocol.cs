@@ -5,29 +5,37 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>The texts on which clients and managers agree, so that a client can retry a call.</summary>
+/// <summary>The header names and error reasons that clients and managers use to coordinate retries.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class RetryProtocol
 {
-    /// <summary>The header with the idempotency key: a random text that is the same for all attempts of one write.</summary>
+    /// <summary>The header that carries the idempotency key, a random string shared by all attempts of a write.</summary>
     public const string KeyHeader = "swarm-idempotency-key";
 
-    /// <summary>The header on the retry of a write that may have been applied: the milliseconds since the first attempt.</summary>
+    /// <summary>
+    /// The header sent when retrying a write that may have been applied. Its value is the number of milliseconds since the first attempt.
+    /// </summary>
     public const string AgeHeader = "swarm-retry-age";
 
-    /// <summary>The <see cref="SwarmException.Reason"/> if a manager has waited for a leader without success. Nothing was changed.</summary>
+    /// <summary>
+    /// The <see cref="SwarmException.Reason"/> reported when a manager times out waiting for a leader. Nothing was changed.
+    /// </summary>
     public const string NoLeaderReason = "no-leader";
 
     /// <summary>Like <see cref="NoLeaderReason"/>, but the manager knows that the quorum is lost.</summary>
     public const string NoQuorumReason = "no-quorum";
 
-    /// <summary>The reason of a rejected restore while another one runs. That can be an interrupted attempt of the same caller.</summary>
+    /// <summary>
+    /// The reason reported when a restore is rejected because another is in progress, possibly the same caller's interrupted attempt.
+    /// </summary>
     public const string RestoreRunsReason = "restore-runs";
 
     /// <summary>The cluster no longer knows whether it applied an interrupted call, so the call was not executed again.</summary>
     public const string SessionExpiredReason = "session-expired";
 
-    /// <summary>Creates the idempotency key for a write in a session. A session has one write in flight, and its numbers ascend.</summary>
+    /// <summary>
+    /// Creates the idempotency key for a write in a session. A session has one write in flight at a time, with increasing sequence numbers.
+    /// </summary>
     public static string FormatKey(string session, ulong number) => $"swarm-session/{session}/{number}";
 
     /// <summary>Parses a key from <see cref="FormatKey"/>. Any other key is a session with a single write, numbered 0.</summary>

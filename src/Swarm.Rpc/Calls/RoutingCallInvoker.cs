@@ -4,8 +4,8 @@ using Grpc.Core;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Passes each call to the invoker that a function selects. Thread-safe if the function is.</summary>
-/// <param name="select">Selects the invoker. If it throws, the caller gets the exception.</param>
+/// <summary>Routes each call to an invoker chosen by a delegate. Thread-safe if the delegate is.</summary>
+/// <param name="select">Selects the invoker. Exceptions propagate to the caller.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RoutingCallInvoker(Func<IMethod, object?, CallInvoker> select) : CallInvoker
 {

@@ -5,7 +5,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>The server side of a call in memory or on a link. Its service runs in a mailbox.</summary>
+/// <summary>The server side of an in-memory or link call. The service method runs in a mailbox.</summary>
 #pragma warning disable CA1001 // The token source has no timer. Services can use its token after the call has ended.
 internal abstract class ServerCall
 #pragma warning restore CA1001
@@ -22,7 +22,7 @@ internal abstract class ServerCall
 
     public CancellationToken Cancelled => _cancellation.Token;
 
-    /// <summary>Starts the service method for a call that arrived.</summary>
+    /// <summary>Dispatches an incoming call to its service method.</summary>
     public void Begin(Mailbox mailbox, MethodTable? methods, string method, Metadata headers, TimeSpan? timeout, PeerIdentity peer)
     {
         DateTime deadline = DateTime.MaxValue;
@@ -40,7 +40,7 @@ internal abstract class ServerCall
         var context = new ServerContext(this, method, headers, deadline, peer);
         if (methods?.Find(method) is { } handler)
         {
-            // Post the first steps of the service separately, so that they do not delay the next transmissions on the connection.
+            // Post the handler so that its synchronous work doesn't delay other traffic on the connection.
             mailbox.Post(() => RunAsync(handler, context));
         }
         else
@@ -49,7 +49,7 @@ internal abstract class ServerCall
         }
     }
 
-    /// <summary>Notifies the service that the caller disconnected or cancelled. The cancellation token of the call is cancelled.</summary>
+    /// <summary>Cancels the call's token and streams because the caller disconnected or canceled.</summary>
     public void Abort()
     {
         if (_ended)
@@ -85,12 +85,12 @@ internal abstract class ServerCall
 
     protected abstract void SendHeaders(Metadata headers);
 
-    /// <summary>Sends a message. Waits until the window has space.</summary>
+    /// <summary>Sends a message, waiting for space in the flow-control window.</summary>
     protected abstract Task SendAsync(Packet message);
 
     protected abstract void SendEnd(Status status, Metadata trailers);
 
-    /// <summary>Lets a write that waits, and all later writes, fail.</summary>
+    /// <summary>Fails all pending and future writes.</summary>
     protected abstract void FailWrites(Func<Exception> error);
 
     /// <summary>Called after the service has read a message.</summary>
@@ -111,12 +111,12 @@ internal abstract class ServerCall
                 trailers.Add(entry);
             }
 
-            // Do not send the cause to the client. A real connection does not send it either.
+            // Omit the underlying exception, as a real gRPC connection would.
             Finish(new Status(e.StatusCode, e.Status.Detail), trailers);
         }
         catch (Exception)
         {
-            // Interceptors convert all errors, so this exception is a defect in an interceptor.
+            // The interceptors map all errors, so this indicates a bug in one of them.
             Finish(new Status(StatusCode.Unknown, "the server failed"), []);
         }
     }
@@ -129,7 +129,7 @@ internal abstract class ServerCall
     }
 }
 
-/// <summary>The context that a service receives with a call.</summary>
+/// <summary>The server call context for in-memory and link calls.</summary>
 internal sealed class ServerContext(ServerCall call, string method, Metadata headers, DateTime deadline, PeerIdentity peer)
     : ServerCallContext
 {

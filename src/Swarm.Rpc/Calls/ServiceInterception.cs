@@ -5,12 +5,12 @@ using Grpc.Core.Interceptors;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Adds interceptors to a service. They work with every transport.</summary>
+/// <summary>Adds interceptors to a service, regardless of transport.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ServiceInterception
 {
     /// <summary>Creates a service definition whose calls pass through interceptors first.</summary>
-    /// <param name="interceptors">The interceptors. The first one is the outermost.</param>
+    /// <param name="interceptors">The interceptors, outermost first.</param>
     public static ServerServiceDefinition With(this ServerServiceDefinition service, params ReadOnlySpan<Interceptor> interceptors)
     {
         ArgumentNullException.ThrowIfNull(service);

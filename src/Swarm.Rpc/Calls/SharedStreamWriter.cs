@@ -4,15 +4,15 @@ using Grpc.Core;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Lets several writers use one gRPC stream, which accepts only one message at a time. Thread-safe.</summary>
-/// <typeparam name="T">The messages of the stream.</typeparam>
+/// <summary>Serializes concurrent writes to a gRPC stream, which allows only one at a time. Thread-safe.</summary>
+/// <typeparam name="T">The message type.</typeparam>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SharedStreamWriter<T>(IAsyncStreamWriter<T> stream)
 {
     private readonly Lock _gate = new();
     private Task _last = Task.CompletedTask;
 
-    /// <summary>Writes a message after all earlier ones. If one of them has failed, this write fails, too.</summary>
+    /// <summary>Queues a message behind all earlier writes. Fails if any of them fails.</summary>
     public Task WriteAsync(T message)
     {
         lock (_gate)

@@ -6,9 +6,9 @@ using Grpc.Core;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>One of several streams that share a gRPC call. It can have one reader and one writer, on any threads.</summary>
-/// <typeparam name="TRead">The messages that this side receives.</typeparam>
-/// <typeparam name="TWrite">The messages that this side sends.</typeparam>
+/// <summary>One of several logical streams multiplexed over a gRPC call. Supports one reader and one writer, on any threads.</summary>
+/// <typeparam name="TRead">The incoming message type.</typeparam>
+/// <typeparam name="TWrite">The outgoing message type.</typeparam>
 /// <param name="write">Writes a message to the shared call.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StreamPart<TRead, TWrite>(Func<TWrite, Task> write)
@@ -25,17 +25,17 @@ public sealed class StreamPart<TRead, TWrite>(Func<TWrite, Task> write)
     /// <inheritdoc/>
     public WriteOptions? WriteOptions { get; set; }
 
-    /// <summary>Passes a message to the reader. Waits while the reader has not taken the previous message.</summary>
+    /// <summary>Delivers a message to the reader, waiting until the previous one has been consumed.</summary>
     public async Task DeliverAsync(TRead message, CancellationToken cancellationToken)
     {
         while (!_received.Writer.TryWrite(message) && await _received.Writer.WaitToWriteAsync(cancellationToken))
         {
-            // The reader has made room.
+            // Space is available, so retry.
         }
     }
 
-    /// <summary>Ends the received messages.</summary>
-    /// <param name="error">What the reader gets after the last message. Null for a normal end.</param>
+    /// <summary>Completes the incoming stream.</summary>
+    /// <param name="error">The exception to throw to the reader after the last message, or null to complete normally.</param>
     public void End(Exception? error)
     {
         _error ??= error;
@@ -65,6 +65,6 @@ public sealed class StreamPart<TRead, TWrite>(Func<TWrite, Task> write)
     /// <inheritdoc/>
     public Task WriteAsync(TWrite message, CancellationToken cancellationToken) => write(message);
 
-    /// <summary>Does nothing: the other parts still need the call.</summary>
+    /// <summary>Does nothing, because other streams still share the call.</summary>
     public Task CompleteAsync() => Task.CompletedTask;
 }

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Rpc;
 
-/// <summary>The methods that use links: those that Raft and node sessions depend on, and those that features declare.</summary>
+/// <summary>
+/// Identifies the time-critical methods that use links: those that Raft and node sessions depend on, plus any that features declare.
+/// </summary>
 internal static class VitalMethods
 {
     private static readonly string[] Prefixes =
@@ -13,8 +15,8 @@ internal static class VitalMethods
         "/swarm.ext.v1.ServedNodes/",
     ];
 
-    /// <param name="method">The full name, as in gRPC: "/package.Service/Method".</param>
-    /// <param name="declared">The full names of the features' vital methods.</param>
+    /// <param name="method">The full gRPC method name: "/package.Service/Method".</param>
+    /// <param name="declared">The full names of the methods that features declare.</param>
     public static bool Contains(string method, IReadOnlyList<string> declared) =>
         declared.Contains(method) || Array.Exists(Prefixes, prefix => method.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -4,8 +4,8 @@ using System.ComponentModel;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Controls delay, loss and connection resets on an <see cref="InMemoryNetwork"/>. The network calls the policy on the side of the sender,
-/// in the order of sending.
+/// Controls latency, loss and connection resets on an <see cref="InMemoryNetwork"/>. The policy is invoked on the sending side, in send
+/// order.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILinkPolicy
@@ -14,9 +14,9 @@ public interface ILinkPolicy
     /// Decides what happens to one transmission. A transmission is a connection attempt, the start of a call, a message, a response or a
     /// cancellation.
     /// </summary>
-    /// <param name="from">The name of the host that sends.</param>
-    /// <param name="to">The name of the host that receives.</param>
-    /// <param name="size">The size of the message in bytes. 0 if the transmission contains no message.</param>
+    /// <param name="from">The name of the sending host.</param>
+    /// <param name="to">The name of the receiving host.</param>
+    /// <param name="size">The message size in bytes, or 0 if the transmission carries no message.</param>
     LinkDecision Decide(string from, string to, int size);
 
     /// <summary>Checks whether a firewall drops all traffic on the connections that one host opens to another. The default is false.</summary>

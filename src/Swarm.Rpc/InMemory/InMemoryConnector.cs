@@ -11,7 +11,7 @@ internal sealed class InMemoryConnector(InMemoryNetwork network, LinkEnd end, Rp
 {
     public IRpcConnection Connect(string address, string serverName) => new Connection(network, end, trust, address, serverName);
 
-    /// <summary>A connection that opens again after each interruption, as a gRPC channel does.</summary>
+    /// <summary>A connection that reconnects automatically, like a gRPC channel.</summary>
     private sealed class Connection : IRpcConnection
     {
         private readonly Lock _gate = new();
@@ -76,7 +76,8 @@ internal sealed class InMemoryConnector(InMemoryNetwork network, LinkEnd end, Rp
             }
         }
 
-        // Call this with the lock. As with TLS, new calls use the newest certificates, and open calls stay on the old connection.
+        // The caller must hold the lock. As with TLS, new calls use the latest certificates while in-flight calls stay on the old
+        // connection.
         private void RetireOutdatedLink()
         {
             if (_link is { IsBroken: false } link && !link.UsesCurrentCertificates(_trust))

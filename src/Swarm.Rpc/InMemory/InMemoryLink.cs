@@ -7,14 +7,14 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc.InMemory;
 
 /// <summary>
-/// One network connection: a handshake, then the transmissions of its calls in both directions, until it breaks. Client calls run in the
-/// client's mailbox and server calls in the server's mailbox. They share only the state that the lock protects.
+/// A simulated network connection that performs a handshake and then carries calls in both directions. The client and server sides run in
+/// their respective mailboxes and share only lock-protected state.
 /// </summary>
 #pragma warning disable CA1001 // Break always ends a link, and disposes its timers.
 internal sealed class InMemoryLink
 #pragma warning restore CA1001
 {
-    // A real network detects a loss with keep-alive messages.
+    // Simulates the keep-alive timeout that detects loss on a real network.
     private static readonly TimeSpan LossTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
 
@@ -53,7 +53,7 @@ internal sealed class InMemoryLink
 
     public LinkEnd Server { get; }
 
-    /// <summary>Gets the listener. Null after the connection broke, so that a client does not keep a stopped server in memory.</summary>
+    /// <summary>Gets the listener, or null once the connection is broken, so that clients don't keep a stopped server in memory.</summary>
     public InMemoryListener? Listener { get; private set; }
 
     public PeerIdentity? Peer { get; private set; }
@@ -63,7 +63,7 @@ internal sealed class InMemoryLink
 
     public bool IsBroken => Volatile.Read(ref _broken) is not null;
 
-    /// <summary>Opens a connection. Calls can be added immediately. They are sent when the connection is open.</summary>
+    /// <summary>Opens a connection. Calls can be added immediately and are queued until the handshake completes.</summary>
     public static InMemoryLink Open(InMemoryNetwork network, LinkEnd client, RpcTrust trust, string address, string serverName)
     {
         InMemoryListener? listener = network.Find(client.Host, address);
@@ -94,7 +94,7 @@ internal sealed class InMemoryLink
         }
     }
 
-    /// <summary>Checks whether both sides still use the certificates that they sent in the handshake.</summary>
+    /// <summary>Checks whether the certificates exchanged in the handshake are still current.</summary>
     public bool UsesCurrentCertificates(RpcTrust trust)
     {
         lock (_gate)
@@ -103,7 +103,7 @@ internal sealed class InMemoryLink
         }
     }
 
-    /// <summary>Announces that the caller will add a call next. Returns false if the connection is broken.</summary>
+    /// <summary>Reserves the connection for a call that is about to be added. Returns false if the connection is broken.</summary>
     public bool ReserveCall()
     {
         lock (_gate)
@@ -113,7 +113,7 @@ internal sealed class InMemoryLink
         }
     }
 
-    /// <summary>Closes the connection after its last call. No new calls may be announced after this.</summary>
+    /// <summary>Closes the connection once its calls complete. Do not reserve new calls afterward.</summary>
     public void CloseWhenDone()
     {
         lock (_gate)
@@ -179,7 +179,7 @@ internal sealed class InMemoryLink
         }
     }
 
-    /// <summary>Sends a transmission of a call to the server. Keeps it until the connection is open.</summary>
+    /// <summary>Sends call data to the server, buffering it until the connection is open.</summary>
     public void SendToServer(int size, Action chunk)
     {
         lock (_gate)
@@ -200,7 +200,7 @@ internal sealed class InMemoryLink
 
     public void SendToClient(int size, Action chunk) => Send(toServer: false, size, chunk);
 
-    /// <summary>Ends the connection. Open calls fail on both sides.</summary>
+    /// <summary>Aborts the connection, failing in-flight calls on both sides.</summary>
     public void Break(SwarmException reason)
     {
         ClientCall[] clientCalls;
@@ -212,7 +212,7 @@ internal sealed class InMemoryLink
                 return;
             }
 
-            // The client sends no data of a call before both sides have accepted the connection.
+            // No call data is sent until both sides have accepted the connection.
             reason = _accepted ? reason : NotConnectedException.Mark(reason);
             Volatile.Write(ref _broken, reason);
             _toServer.Close();
@@ -240,8 +240,8 @@ internal sealed class InMemoryLink
     }
 
     /// <summary>
-    /// Marks one host as crashed. The calls of this host receive no notification. The other side notices immediately, or after the loss
-    /// timeout if <paramref name="silently"/> is true.
+    /// Marks a host as crashed without notifying its calls. The other side notices immediately, or after the loss timeout if
+    /// <paramref name="silently"/> is true.
     /// </summary>
     public void Crash(string host, bool silently)
     {
@@ -452,12 +452,12 @@ internal sealed class InMemoryLink
     }
 }
 
-/// <summary>One end of a connection: the name of its host, and the mailbox that processes what arrives.</summary>
+/// <summary>One end of a connection: a host name and the mailbox that processes incoming data.</summary>
 internal sealed record LinkEnd(string Host, Mailbox Mailbox);
 
 /// <summary>
-/// One direction of a connection. It delivers transmissions in order, possibly late. After a loss it delivers nothing. The lock of its link
-/// protects it.
+/// One direction of a connection. Delivers transmissions in order, possibly delayed, and stops after the first loss. Guarded by the link's
+/// lock.
 /// </summary>
 internal sealed class TransmissionQueue(LinkEnd to, Lock gate)
 {

@@ -9,14 +9,14 @@ namespace Swarm.Rpc.Internal;
 public sealed class InMemoryListenOptions : CallerRules
 {
     /// <summary>
-    /// Gets or sets whether the listener represents a control socket. Only clients on the same host can then connect, and they have the
-    /// identity of the node itself. Default: false.
+    /// Gets or sets whether the listener simulates a control socket, which accepts only clients on the same host and gives them the node's
+    /// identity. The default is false.
     /// </summary>
     public bool IsLocal { get; set; }
 
     /// <summary>
-    /// Gets or sets the mailbox for the methods that a real server runs on the thread pool, and not on a link. Only a simulation can set it,
-    /// because the two mailboxes share their calls. Default: the mailbox of the listener.
+    /// Gets or sets the mailbox for methods that a real server runs on the thread pool rather than on a link. For simulations only, because
+    /// the two mailboxes share call state. Defaults to the listener's mailbox.
     /// </summary>
     public Mailbox? OtherMethods { get; set; }
 }

@@ -6,7 +6,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.InMemory;
 
-/// <summary>A listener at one address.</summary>
+/// <summary>An in-memory listener bound to a single address.</summary>
 internal sealed class InMemoryListener(
     InMemoryNetwork network,
     LinkEnd end,
@@ -25,14 +25,16 @@ internal sealed class InMemoryListener(
 
     public bool IsClosed { get; private set; }
 
-    /// <summary>Gets the mailbox in which the service of a method runs.</summary>
+    /// <summary>Gets the mailbox that runs a method's handler.</summary>
     public Mailbox GetMailbox(string method) =>
         VitalMethods.Contains(method, options.VitalFeatureMethods) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
 
-    /// <summary>Gets the key of an address. Local addresses belong to one host, other addresses to the network.</summary>
+    /// <summary>Gets the lookup key for an address. Local addresses are scoped to their host; others are network-wide.</summary>
     public static string KeyOf(string address, string? localHost) => localHost is null ? address : $"{localHost} {address}";
 
-    /// <summary>Does the server's part of a handshake: validates the client's certificate and returns the server's credentials.</summary>
+    /// <summary>
+    /// Performs the server side of the handshake, validating the client's certificate and returning the server's credentials.
+    /// </summary>
     /// <exception cref="SwarmException">The client is rejected.</exception>
     public (PeerIdentity Peer, NodeCredentials? Own) Accept(ByteString? callerPem, string callerHost)
     {
@@ -61,7 +63,7 @@ internal sealed class InMemoryListener(
         }
         catch (SwarmException) when (isLast = options.IsLastCertificate(info.Subject.CommonName, callerPem))
         {
-            // The node was off for a long time, and needs a new certificate.
+            // Accept the node so that it can renew its certificate after a long time offline.
         }
         catch (SwarmException)
         {

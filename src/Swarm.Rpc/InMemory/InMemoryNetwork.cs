@@ -8,17 +8,17 @@ using Swarm.Rpc.InMemory;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// A network inside the process, with hosts, listeners and connections. It supports the same calls as TLS connections: all four kinds of
-/// calls, metadata, deadlines, cancellation and flow control. Both sides validate certificates, and messages are serialized to bytes.
+/// An in-process network of hosts, listeners and connections. Like the TLS transport, it supports all four gRPC call types, metadata,
+/// deadlines, cancellation and flow control. Both sides validate certificates, and messages are serialized by default.
 /// </summary>
 /// <remarks>
-/// All code runs in the mailboxes of the hosts and uses their clocks. It never uses the thread pool by itself. So a simulation with the
-/// same seed produces the same run. Thread-safe.
+/// The network runs entirely on the hosts' mailboxes and clocks and never uses the thread pool directly, so seeded simulations are
+/// deterministic. Thread-safe.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InMemoryNetwork
 {
-    /// <summary>The address of a listener that accepts calls at each address of its host.</summary>
+    /// <summary>The wildcard address, for listening on all of a host's addresses.</summary>
     internal const string AllAddresses = "0.0.0.0";
 
     private readonly Lock _gate = new();
@@ -26,8 +26,8 @@ public sealed class InMemoryNetwork
     private readonly LinkedList<InMemoryLink> _links = new();
 
     /// <summary>Creates an empty network.</summary>
-    /// <param name="options">The options of the network. Default: all default values.</param>
-    /// <param name="logger">Receives unexpected exceptions of services.</param>
+    /// <param name="options">The network options, or null to use the defaults.</param>
+    /// <param name="logger">The logger for unexpected service exceptions.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
     public InMemoryNetwork(InMemoryNetworkOptions? options = null, ILogger? logger = null)
     {
@@ -40,12 +40,12 @@ public sealed class InMemoryNetwork
 
     internal ILogger Logger { get; }
 
-    /// <summary>Adds a host. Use the same name again to restart a host that crashed.</summary>
-    /// <param name="name">The name of the host. The addresses of its listeners do not have to contain it.</param>
-    /// <param name="mailbox">The mailbox that processes what arrives on the host's connections.</param>
+    /// <summary>Adds a host. Reuse a name to restart a crashed host.</summary>
+    /// <param name="name">The host name, which need not match its listeners' addresses.</param>
+    /// <param name="mailbox">The mailbox that processes the host's incoming data.</param>
     public InMemoryHost AddHost(string name, Mailbox mailbox) => new(this, name, mailbox);
 
-    /// <summary>Breaks all connections between two hosts. Open calls fail with Unavailable on both sides.</summary>
+    /// <summary>Breaks all connections between two hosts. In-flight calls fail with Unavailable on both sides.</summary>
     internal void Break(string host, string other)
     {
         foreach (InMemoryLink link in LinksOf(host))
@@ -67,13 +67,13 @@ public sealed class InMemoryNetwork
     }
 
     /// <summary>
-    /// Simulates the crash of a host: its listeners close and its connections break. The host itself receives no notification. Its own open
-    /// calls never end, because the program that made them no longer exists.
+    /// Simulates a host crash by closing its listeners and breaking its connections. As in a real crash, the host is not notified and its
+    /// in-flight calls never complete.
     /// </summary>
     /// <param name="host">The name of the host.</param>
     /// <param name="silently">
-    /// False if only the process crashes: the other hosts notice immediately. True if the machine crashes: the other hosts notice after
-    /// 20 s.
+    /// False to simulate a process crash, which other hosts notice immediately; true to simulate a machine failure, which they notice after
+    /// 20 seconds.
     /// </param>
     public void Crash(string host, bool silently = false)
     {

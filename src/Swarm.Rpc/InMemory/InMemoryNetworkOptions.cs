@@ -8,7 +8,9 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class InMemoryNetworkOptions
 {
-    /// <summary>Gets or sets the policy that controls delay, loss and resets. Default: null, so everything arrives immediately.</summary>
+    /// <summary>
+    /// Gets or sets the policy that controls latency, loss and resets. The default is null, which delivers everything immediately.
+    /// </summary>
     public ILinkPolicy? Policy { get; set; }
 
     /// <summary>
@@ -17,29 +19,32 @@ public sealed class InMemoryNetworkOptions
     /// </summary>
     public CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
-    /// <summary>Gets or sets the maximum size of a message to a server, in bytes. Default: 4 MiB.</summary>
+    /// <summary>Gets or sets the maximum request message size, in bytes. The default is 4 MiB.</summary>
     internal int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;
 
-    /// <summary>Gets or sets the maximum size of a message from a server, in bytes. Default: 256 MiB, as on a real network.</summary>
+    /// <summary>Gets or sets the maximum response message size, in bytes. The default is 256 MiB, as on a real network.</summary>
     internal int MaxResponseSize { get; set; } = RpcClientOptions.MaxReceiveSize;
 
     /// <summary>
-    /// Gets or sets how many messages of one stream can wait for their reader. If this limit is reached, the writer waits. Default: 32.
+    /// Gets or sets how many unread messages a stream buffers before applying backpressure to the writer. The default is 32.
     /// </summary>
     internal int WindowMessages { get; set; } = 32;
 
     /// <summary>
-    /// Gets or sets the maximum number of open calls on one connection. More calls are rejected with ResourceExhausted. Default: 1,000.
+    /// Gets or sets the maximum number of concurrent calls per connection. Additional calls fail with ResourceExhausted. The default is
+    /// 1,000.
     /// </summary>
     internal int MaxCallsPerConnection { get; set; } = 1000;
 
-    /// <summary>Gets the number of round trips that it takes to open a connection. Default: 1.</summary>
+    /// <summary>Gets the number of round trips needed to open a connection. The default is 1.</summary>
     internal int ConnectRoundTrips { get; init; } = 1;
 
-    /// <summary>Gets whether responses and <see cref="DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
+    /// <summary>Gets whether responses and <see cref="DirectRequests"/> are cloned instead of serialized.</summary>
     public bool PassesObjects { get; init; }
 
-    /// <summary>Gets the function that finds the host with a name or an IP address, for a calling host. Default: it finds none.</summary>
+    /// <summary>
+    /// Gets a delegate that resolves a name or IP address to a host, as seen from the calling host. By default, nothing resolves.
+    /// </summary>
     internal Func<string, string, string?> FindHost { get; init; } = static (_, _) => null;
 
     /// <summary>Validates the options.</summary>

@@ -7,7 +7,7 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum LinkAction
 {
-    /// <summary>The transmission arrives.</summary>
+    /// <summary>The transmission is delivered.</summary>
     Deliver,
 
     /// <summary>
@@ -16,6 +16,6 @@ public enum LinkAction
     /// </summary>
     Drop,
 
-    /// <summary>The connection breaks on both sides. Open calls fail with Unavailable.</summary>
+    /// <summary>The connection is reset on both sides. In-flight calls fail with Unavailable.</summary>
     Reset,
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Rpc.InMemory;
 
-/// <summary>Limits how many messages a writer can send before the reader takes some of them. Thread-safe.</summary>
+/// <summary>A flow-control window that limits the number of unread messages a writer can send. Thread-safe.</summary>
 internal sealed class SendWindow(int size)
 {
     private readonly Lock _gate = new();
@@ -9,7 +9,7 @@ internal sealed class SendWindow(int size)
     private TaskCompletionSource? _waiter;
     private Func<Exception>? _end;
 
-    /// <summary>Reserves space for one message. Waits until there is space.</summary>
+    /// <summary>Reserves space for one message, waiting if the window is full.</summary>
     public Task AcquireAsync()
     {
         lock (_gate)

@@ -5,12 +5,12 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>The end of a link that makes calls. Calls wait until the server has greeted. Belongs to its mailbox.</summary>
-/// <param name="mailbox">Runs the link.</param>
-/// <param name="getHttp2">Gets the way for the waiting calls if the server has no link for this node.</param>
+/// <summary>The client end of a link. Calls are queued until the server's greeting arrives. Use only from the link's mailbox.</summary>
+/// <param name="mailbox">The mailbox that runs the link.</param>
+/// <param name="getHttp2">Gets the fallback invoker for queued calls if the server rejects the link.</param>
 internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : LinkEnd(mailbox)
 {
-    /// <summary>The number of calls that each server permits.</summary>
+    /// <summary>The number of concurrent calls that every server is guaranteed to allow.</summary>
     public const int MinMaxCalls = 32;
 
     private readonly Dictionary<uint, LinkClientCall> _calls = [];
@@ -22,16 +22,16 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
     private volatile bool _isRetired;
     private volatile bool _isRejected;
 
-    /// <summary>Gets whether further calls need another link. Thread-safe.</summary>
+    /// <summary>Gets whether new calls must use a different link. Thread-safe.</summary>
     public bool IsRetired => _isRetired || IsClosed;
 
-    /// <summary>Gets whether the server wants HTTP/2. Thread-safe.</summary>
+    /// <summary>Gets whether the server rejected the link, requiring a fallback to HTTP/2. Thread-safe.</summary>
     public bool IsRejected => _isRejected;
 
-    /// <summary>Gets whether the link has its maximum number of calls. Thread-safe.</summary>
+    /// <summary>Gets whether the link has reached its concurrent call limit. Thread-safe.</summary>
     public bool IsFull => Volatile.Read(ref _reservedCalls) >= _maxCalls;
 
-    /// <summary>Gets whether a call has not ended. Thread-safe.</summary>
+    /// <summary>Gets whether any calls are in flight. Thread-safe.</summary>
     public bool HasCalls => Volatile.Read(ref _reservedCalls) > 0;
 
     /// <summary>Gets whether the server has accepted the link. Thread-safe.</summary>
@@ -70,14 +70,14 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
         base.Remove(stream);
     }
 
-    /// <summary>Closes the link after its last call.</summary>
+    /// <summary>Closes the link once its in-flight calls complete.</summary>
     public void Retire()
     {
         _isRetired = true;
         CloseWhenIdle();
     }
 
-    /// <summary>Sends all calls with HTTP/2.</summary>
+    /// <summary>Marks the link as rejected and redirects all calls to HTTP/2.</summary>
     public void Reject()
     {
         if (!IsClosed)
@@ -87,7 +87,7 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
         }
     }
 
-    /// <summary>Ends the link and all its calls, also those that use HTTP/2.</summary>
+    /// <summary>Aborts the link and all its calls, including those redirected to HTTP/2.</summary>
     public void Abort(SwarmException reason)
     {
         Close(reason);

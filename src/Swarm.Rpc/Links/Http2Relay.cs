@@ -6,8 +6,8 @@ using Swarm.Core;
 namespace Swarm.Rpc.Links;
 
 /// <summary>
-/// Continues a call with gRPC, because the server has rejected the link for which the call waited. On the wire, each kind of call is a stream
-/// in both directions. Belongs to the mailbox of the link.
+/// Relays a queued call over gRPC after the server rejects its link. Every call type is relayed as a duplex stream, since they are
+/// identical on the wire. Use only from the link's mailbox.
 /// </summary>
 internal sealed class Http2Relay(ClientCall call) : IDisposable
 {
@@ -20,10 +20,10 @@ internal sealed class Http2Relay(ClientCall call) : IDisposable
 
     public void Add(LinkStream.Outgoing frame) => _requests.Writer.TryWrite(frame);
 
-    /// <summary>Notes that the caller has read the last response. Thread-safe.</summary>
+    /// <summary>Signals that the caller has consumed the latest response. Thread-safe.</summary>
     public void OnTaken() => _taken?.TrySetResult();
 
-    /// <summary>Runs until the call has ended. Does not throw.</summary>
+    /// <summary>Relays the call until it completes. Does not throw.</summary>
     public async Task RunAsync(Func<CallInvoker> getHttp2, IMethod method, CallOptions options)
     {
         Task sending = Task.CompletedTask;
@@ -58,7 +58,7 @@ internal sealed class Http2Relay(ClientCall call) : IDisposable
         }
     }
 
-    /// <summary>Stops the relay. Call it when the call has ended.</summary>
+    /// <summary>Stops the relay once the call has completed.</summary>
     public void Dispose()
     {
         _requests.Writer.TryComplete();
@@ -84,7 +84,7 @@ internal sealed class Http2Relay(ClientCall call) : IDisposable
             }
             catch (Exception e)
             {
-                // The responses report the same failure.
+                // The response stream reports the same failure.
                 frame.Fail(e);
             }
         }

@@ -8,31 +8,37 @@ using System.Security.Cryptography.X509Certificates;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// The server whose port a <see cref="LinkListener"/> shares. Links and HTTP/2 get the same checks from it. Its methods run on vital threads.
+/// The server that shares its port with a <see cref="LinkListener"/> and applies the same checks to links as to HTTP/2. Its methods are
+/// called on dedicated threads.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ILinkHost
 {
-    /// <summary>Gets the time in which a client must send its first bytes, and the timeout of its handshake.</summary>
+    /// <summary>Gets the timeout that applies both to receiving a client's first bytes and to its handshake.</summary>
     TimeSpan HandshakeTimeout { get; }
 
-    /// <summary>Gets whether a node of the cluster has the address of a peer. This proves nothing, but strangers cannot crowd such a peer out.</summary>
+    /// <summary>
+    /// Checks whether a peer's address belongs to a cluster node. This is not authentication; it only keeps unknown peers from crowding out
+    /// nodes.
+    /// </summary>
     bool IsNodeAddress(EndPoint? peer);
 
-    /// <summary>Counts a connection that has not proved its identity, until the result is disposed.</summary>
-    /// <param name="peer">The other side.</param>
-    /// <param name="close">Closes the connection if there are too many. Any thread can call it.</param>
+    /// <summary>Counts an unauthenticated connection against the handshake quota until the result is disposed.</summary>
+    /// <param name="peer">The remote endpoint.</param>
+    /// <param name="close">Closes the connection if it is evicted. May be called on any thread.</param>
     IDisposable EnterHandshake(EndPoint? peer, Action close);
 
-    /// <summary>Takes a connection that does not request a link. Nothing was read from it.</summary>
+    /// <summary>Takes ownership of a connection that did not request a link. None of its data has been consumed.</summary>
     void AcceptHttp2(Socket socket);
 
-    /// <summary>Creates the options for a handshake, which check the certificate of the client.</summary>
+    /// <summary>Creates TLS handshake options that validate the client certificate.</summary>
     SslServerAuthenticationOptions CreateTlsOptions();
 
-    /// <summary>Reads the identity of a client after its handshake.</summary>
+    /// <summary>Gets a client's identity after the handshake.</summary>
     PeerIdentity Identify(X509Certificate2? certificate, EndPoint? peer);
 
-    /// <summary>Calls an action on any thread when a connection must accept no further calls, until the result is disposed.</summary>
+    /// <summary>
+    /// Registers a callback, invoked on any thread, for when a connection must stop accepting calls. Dispose the result to unregister it.
+    /// </summary>
     IDisposable WatchCertificate(PeerIdentity peer, Action close);
 }

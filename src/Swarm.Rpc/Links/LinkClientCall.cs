@@ -6,7 +6,9 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>The client side of a call on a link. The caller can use it on any thread. All other members belong to the mailbox of the link.</summary>
+/// <summary>
+/// The client side of a link call. Caller-facing members can be used from any thread; the rest are confined to the link's mailbox.
+/// </summary>
 internal sealed class LinkClientCall : ClientCall
 {
     private readonly ClientLink _link;
@@ -46,7 +48,7 @@ internal sealed class LinkClientCall : ClientCall
         }
     }
 
-    /// <summary>Continues with HTTP/2. The link has sent nothing of this call.</summary>
+    /// <summary>Falls back to HTTP/2. No part of the call may have been sent on the link.</summary>
     public void Redirect(Func<CallInvoker> getHttp2)
     {
         if (HasEnded)

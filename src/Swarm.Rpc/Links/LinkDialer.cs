@@ -8,12 +8,14 @@ using Swarm.Rpc.Tls;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>Opens one link: it resolves the name, connects, and does the handshake. It runs on the poller for handshakes.</summary>
+/// <summary>
+/// Establishes a link by resolving the host name, connecting and performing the TLS handshake. Runs on the handshake poller.
+/// </summary>
 #pragma warning disable CA1001 // Stop closes the socket, on the thread of the poller.
 internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer tls, TimeSpan timeout)
 #pragma warning restore CA1001
 {
-    // The asynchronous methods of DNS use the thread pool.
+    // The async DNS APIs depend on the thread pool.
     private static readonly BlockingWorkQueue Lookups = new("swarm-dns", maxThreads: 8, capacity: 1_000);
 
     private Socket? _socket;
@@ -23,15 +25,15 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
 
     private static SocketPoller Poller => SocketPoller.Handshakes;
 
-    /// <summary>Starts the attempt. Thread-safe.</summary>
+    /// <summary>Starts connecting. Thread-safe.</summary>
     public void Start()
     {
-        // The timeout includes the wait for the greeting.
+        // The timeout also covers waiting for the server's greeting.
         _timer = link.Mailbox.Time.CreateTimer(_ => link.Mailbox.Post(OnTimeout), null, timeout, Timeout.InfiniteTimeSpan);
         Poller.Post(() => _ = RunAsync());
     }
 
-    /// <summary>Ends the attempt, unless it has succeeded. Thread-safe.</summary>
+    /// <summary>Aborts the connection attempt unless it has already succeeded. Thread-safe.</summary>
     public void Stop() =>
         Poller.Post(() =>
         {

@@ -5,10 +5,12 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>The encrypted connection below a <see cref="LinkEnd"/>. No method blocks.</summary>
+/// <summary>The encrypted connection underlying a <see cref="LinkEnd"/>. All methods are non-blocking.</summary>
 internal interface ILinkWire
 {
-    /// <summary>Gets the number of written bytes that the kernel has not taken yet. <see cref="LinkEnd.Flush"/> is called when it becomes 0.</summary>
+    /// <summary>
+    /// Gets the number of buffered bytes not yet accepted by the kernel. <see cref="LinkEnd.Flush"/> is called when it reaches 0.
+    /// </summary>
     int Unsent { get; }
 
     void Write(ReadOnlySpan<byte> bytes);
@@ -16,12 +18,14 @@ internal interface ILinkWire
     void Close();
 }
 
-/// <summary>One end of a connection that carries calls as frames. README.md has the design. Belongs to its mailbox.</summary>
+/// <summary>
+/// One end of a link, a connection that multiplexes calls as frames. Use only from the link's mailbox. See README.md for the design.
+/// </summary>
 internal abstract class LinkEnd(Mailbox mailbox)
 {
     private const int MaxBytesInFlush = 256 * 1024;
 
-    // Messages wait for the wire. So only a peer that sends requests and never reads can reach this.
+    // Messages are subject to backpressure, so only a peer that sends requests without ever reading can hit this limit.
     private const int MaxUnsent = 4 * 1024 * 1024;
 
     private readonly Queue<LinkStream> _senders = new();
@@ -35,12 +39,12 @@ internal abstract class LinkEnd(Mailbox mailbox)
 
     public Mailbox Mailbox => mailbox;
 
-    /// <summary>Gets whether the link has ended. Thread-safe.</summary>
+    /// <summary>Gets whether the link is closed. Thread-safe.</summary>
     public bool IsClosed => _isClosed;
 
     protected Dictionary<uint, LinkStream> Streams { get; } = [];
 
-    /// <summary>Gets whether the frames of calls can be sent.</summary>
+    /// <summary>Gets whether the link is ready to send call frames.</summary>
     protected virtual bool IsOpen => true;
 
     public void Attach(ILinkWire wire)
@@ -52,7 +56,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
         }
     }
 
-    /// <summary>Processes the next bytes from the other side. If they are not valid, the link closes.</summary>
+    /// <summary>Processes bytes received from the peer, closing the link if they are invalid.</summary>
     public void Receive(ReadOnlySpan<byte> bytes)
     {
         if (_inputLength > 0)
@@ -65,7 +69,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
         {
             while (!_isClosed && LinkFrames.TryRead(ref bytes, out FrameType type, out uint call, out ReadOnlySpan<byte> payload))
             {
-                // A call can end on this side while its frames are on their way.
+                // The call may have completed locally while its frames were in flight.
                 if (type is FrameType.Part or FrameType.Message or FrameType.Credit)
                 {
                     Streams.GetValueOrDefault(call)?.Receive(type, payload);
@@ -84,7 +88,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
         Keep(_isClosed ? [] : bytes, 0);
     }
 
-    /// <summary>Sends a frame before all messages that wait.</summary>
+    /// <summary>Sends a frame ahead of any queued messages.</summary>
     public void Send(FrameType type, uint call, ReadOnlySpan<byte> payload)
     {
         if (!_isClosed)
@@ -94,7 +98,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
         }
     }
 
-    /// <summary>Lets a stream send its next frame when it has its turn.</summary>
+    /// <summary>Schedules a stream to send its next frame.</summary>
     public void Schedule(LinkStream stream)
     {
         if (!stream.IsScheduled && stream.CanSend)
@@ -105,7 +109,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
         }
     }
 
-    /// <summary>Writes the waiting frames. The calls take turns, so a large message does not delay a heartbeat.</summary>
+    /// <summary>Writes queued frames round-robin across calls, so that a large message does not delay a heartbeat.</summary>
     public void Flush()
     {
         _isFlushPosted = false;
@@ -173,13 +177,13 @@ internal abstract class LinkEnd(Mailbox mailbox)
 
     protected virtual bool IsIdle() => Streams.Count == 0;
 
-    /// <exception cref="InvalidDataException">The other side must not send this frame.</exception>
+    /// <exception cref="InvalidDataException">The peer is not allowed to send this frame.</exception>
     protected abstract void OnFrame(FrameType type, uint call, ReadOnlySpan<byte> payload);
 
-    /// <summary>Ends all calls.</summary>
+    /// <summary>Cleans up outstanding calls when the link closes.</summary>
     protected abstract void OnClosed(SwarmException reason);
 
-    // One write to the socket then contains the frames of all work that is in the mailbox.
+    // Deferring the flush batches the frames from all queued mailbox work into one socket write.
     protected void PostFlush()
     {
         if (!_isFlushPosted)

@@ -10,49 +10,51 @@ namespace Swarm.Rpc.Links;
 
 internal enum FrameType : byte
 {
-    /// <summary>From the server, once: a <see cref="LinkGreeting"/>.</summary>
+    /// <summary>A <see cref="LinkGreeting"/>, sent once by the server.</summary>
     Greeting = 1,
 
-    /// <summary>From the server: further calls need a new link.</summary>
+    /// <summary>Tells the client to use a new link for future calls.</summary>
     GoAway,
 
-    /// <summary>From the client: a <see cref="LinkCallStart"/>.</summary>
+    /// <summary>A <see cref="LinkCallStart"/>, sent by the client.</summary>
     Start,
 
-    /// <summary>A part of a message, which further parts follow.</summary>
+    /// <summary>A non-final message fragment.</summary>
     Part,
 
-    /// <summary>A message, or its last part.</summary>
+    /// <summary>A complete message or its final fragment.</summary>
     Message,
 
-    /// <summary>From the client: no more messages follow.</summary>
+    /// <summary>Indicates that the client has finished sending messages.</summary>
     Complete,
 
-    /// <summary>From the client: the call has ended.</summary>
+    /// <summary>Indicates that the client has canceled the call.</summary>
     Cancel,
 
-    /// <summary>From the server: a <see cref="LinkCallStatus"/> with the headers of the response.</summary>
+    /// <summary>A <see cref="LinkCallStatus"/> from the server containing the response headers.</summary>
     Headers,
 
-    /// <summary>From the server: a <see cref="LinkCallStatus"/> with the result and the trailers.</summary>
+    /// <summary>A <see cref="LinkCallStatus"/> from the server containing the final status and trailers.</summary>
     End,
 
-    /// <summary>The number of further bytes that the receiver of this frame can send in the call.</summary>
+    /// <summary>Flow-control credit: the number of additional bytes that the recipient may send on the call.</summary>
     Credit,
 }
 
-/// <summary>The format of a link: frames with a type (1 byte), the number of a call (4), a length (4) and a payload. Numbers are big-endian.</summary>
+/// <summary>
+/// The link wire format. Each frame has a 1-byte type, a 4-byte call number, a 4-byte length and a payload. Integers are big-endian.
+/// </summary>
 internal static class LinkFrames
 {
     public const int HeaderSize = 9;
     public const int MaxPayloadSize = 64 * 1024;
 
-    // Parsed data can need fifty times its size. So these limits bound the time for which one frame or request keeps a vital thread.
+    // Data can expand fiftyfold when parsed. These limits bound how long one frame or request can occupy a dedicated thread.
     public const int MaxStartSize = 4 * 1024;
     public const int MaxHeaders = 32;
     public const int MaxRequestSizeOfWorker = 320 * 1024;
 
-    /// <summary>Gets the name of links in the handshake of TLS (ALPN).</summary>
+    /// <summary>Gets the ALPN protocol name for links.</summary>
     public static SslApplicationProtocol Protocol { get; } = new("swarm-link/1");
 
     public static void Write(IBufferWriter<byte> output, FrameType type, uint call, ReadOnlySpan<byte> payload)
@@ -65,7 +67,7 @@ internal static class LinkFrames
         output.Advance(HeaderSize + payload.Length);
     }
 
-    /// <summary>Takes the first frame from the input, if it is complete.</summary>
+    /// <summary>Consumes the next frame from the input if it is complete.</summary>
     /// <exception cref="InvalidDataException">The frame is too large.</exception>
     public static bool TryRead(scoped ref ReadOnlySpan<byte> input, out FrameType type, out uint call, out ReadOnlySpan<byte> payload)
     {

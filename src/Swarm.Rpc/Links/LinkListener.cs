@@ -13,27 +13,28 @@ using Swarm.Rpc.Links;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Accepts the connections of a port without the thread pool. It serves those that request a link, and passes the others to its host. Thread-safe.
+/// Accepts connections on a port without using the thread pool. It serves those that request a link and hands the rest to its host.
+/// Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LinkListener
 {
-    /// <summary>The maximum number of links of all workers. Further workers use HTTP/2. Managers always get a link.</summary>
+    /// <summary>The maximum number of links across all workers, beyond which they fall back to HTTP/2. Managers are exempt.</summary>
     public const int MaxLinksOfWorkers = 256;
 
-    /// <summary>The maximum number of links of one worker.</summary>
+    /// <summary>The maximum number of links per worker.</summary>
     public const int MaxLinksOfWorker = 8;
 
     private const int MaxLinksOfManager = 16;
 
-    // A manager forwards the calls of its workers.
+    // Managers need a high limit because they forward their workers' calls.
     private const int MaxCallsOfManager = 1_000;
 
     // Each handshake needs about 100 KiB.
     private const int MaxHandshakesOfNodes = 512;
     private const int MaxHandshakesOfStrangers = 64;
 
-    // The tasks of a node share its address. Above this number, their handshakes count as those of strangers.
+    // Tasks share their node's address, so handshakes beyond this limit are treated as coming from unknown peers.
     private const int MaxHandshakesOfAddress = 8;
     private const int MaxAcceptsInTurn = 64;
     private const int MaxHelloSize = 4 * 1024;
@@ -54,20 +55,20 @@ public sealed class LinkListener
 
     private int _waitingStrangers;
 
-    // These belong to the thread of the poller.
+    // Accessed only on the poller thread.
     private readonly List<IPAddress> _nodesInHandshake = [];
     private readonly HashSet<Socket> _silent = [];
     private readonly Dictionary<ServerLink, (string NodeId, CallerRole Role)> _links = [];
     private readonly byte[] _hello = new byte[MaxHelloSize];
     private bool _isStopping;
 
-    /// <summary>Starts to accept connections.</summary>
-    /// <param name="port">A socket that listens. This object closes it.</param>
+    /// <summary>Starts accepting connections.</summary>
+    /// <param name="port">A listening socket. The listener takes ownership of it.</param>
     /// <param name="host">The server.</param>
-    /// <param name="services">The services of the server.</param>
-    /// <param name="authorizer">Checks the callers.</param>
-    /// <param name="mailboxes">Creates the mailboxes of the links.</param>
-    /// <param name="logger">Receives unexpected exceptions of services.</param>
+    /// <param name="services">The services to host.</param>
+    /// <param name="authorizer">Authorizes callers.</param>
+    /// <param name="mailboxes">The mailbox factory for links.</param>
+    /// <param name="logger">The logger for unexpected service exceptions.</param>
     public LinkListener(
         Socket port,
         ILinkHost host,
@@ -89,8 +90,8 @@ public sealed class LinkListener
 
     private static SocketPoller Poller => SocketPoller.Handshakes;
 
-    /// <summary>Closes the port, and then the links. You can call this more than once.</summary>
-    /// <param name="gracePeriod">The longest wait for open calls.</param>
+    /// <summary>Closes the port and then the links. Safe to call more than once.</summary>
+    /// <param name="gracePeriod">The maximum time to wait for in-flight calls.</param>
     public async Task StopAsync(TimeSpan gracePeriod)
     {
         Poller.Post(Stop);
@@ -98,7 +99,7 @@ public sealed class LinkListener
         await _stopped.Task;
     }
 
-    // Only the selection of the server depends on this. TLS then reads the list of protocols, and confirms it.
+    // A simple byte search is enough to route the connection. The TLS handshake confirms the protocol through ALPN.
     private static bool? RequestsLink(ReadOnlySpan<byte> hello)
     {
         if (hello.IndexOf(LinkFrames.Protocol.Protocol.Span) >= 0)
@@ -160,7 +161,7 @@ public sealed class LinkListener
             }
             catch (SocketException)
             {
-                // The client has reset the connection while it waited.
+                // The client reset the connection while it was in the backlog.
             }
         }
     }
@@ -244,7 +245,7 @@ public sealed class LinkListener
                     return requestsLink;
                 }
 
-                // The socket stays readable, so the poller cannot wait for the rest.
+                // Peeking leaves the socket readable, so delay instead of spinning until the rest arrives.
                 await Poller.DelayAsync(delay, _mailbox.Time);
             }
 
@@ -288,7 +289,7 @@ public sealed class LinkListener
         }
         catch (Exception)
         {
-            // Anybody can send anything here. The host has logged a rejected certificate.
+            // The peer is untrusted, so any failure is possible. The host already logs rejected certificates.
         }
 
         await tls.DisposeAsync();
@@ -324,14 +325,15 @@ public sealed class LinkListener
             });
     }
 
-    // The links of a worker share one mailbox, so that a worker can occupy only one vital thread.
+    // A worker's links share one mailbox so that it can occupy only one dedicated thread.
     private Mailbox SelectMailbox(string nodeId, CallerRole role)
     {
         ServerLink? earlier = role == CallerRole.Worker ? _links.FirstOrDefault(other => other.Value == (nodeId, role)).Key : null;
         return earlier?.Mailbox ?? _mailboxes.CreateVital("link");
     }
 
-    // With HTTP/2, a rejected caller gets the reason and the limits for strangers.
+    // Returns 0 to reject the link. The caller falls back to HTTP/2, which reports authorization errors and enforces the anonymous caller
+    // limits.
     private int GetMaxCalls(string nodeId, CallerRole role)
     {
         int ofNode = _links.Values.Count(other => other.NodeId == nodeId);

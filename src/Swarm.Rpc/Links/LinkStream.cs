@@ -4,9 +4,9 @@ using System.Buffers.Binary;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>The frames of one call in both directions, with their flow control. Belongs to the mailbox of its link.</summary>
-/// <remarks>The receiver gives credit only while its reader has taken all messages. So it keeps at most one window and one message.</remarks>
-/// <param name="number">The number of the call.</param>
+/// <summary>Handles framing and flow control for both directions of a call. Use only from the link's mailbox.</summary>
+/// <remarks>The receiver grants credit only once all messages have been read, so it buffers at most one window plus one message.</remarks>
+/// <param name="number">The call number.</param>
 /// <param name="inbox">Receives the messages.</param>
 /// <param name="maxMessageSize">The maximum size of a received message, in bytes.</param>
 internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int maxMessageSize)
@@ -16,7 +16,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
     private const int MaxPartSize = 16 * 1024;
     private const int MinCredit = Window / 4;
 
-    // An empty message needs memory, too.
+    // Per-frame overhead charged to the window, since even empty messages use memory.
     private const int FrameCost = 64;
 
     private readonly Queue<Outgoing> _outgoing = new();
@@ -33,12 +33,12 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
 
     public bool CanSend => _outgoing.TryPeek(out Outgoing next) && (next.Type != FrameType.Message || _sendWindow > 0);
 
-    /// <summary>Gets whether a frame of this call has been sent.</summary>
+    /// <summary>Gets whether any frame has been sent for this call.</summary>
     public bool HasSent { get; private set; }
 
-    /// <summary>Sends a frame after the earlier ones of this call.</summary>
-    /// <param name="payload">The payload. A message can have any size.</param>
-    /// <param name="sent">Completes when the link has taken all of it.</param>
+    /// <summary>Queues a frame behind this call's earlier frames.</summary>
+    /// <param name="payload">The payload. Messages can be any size.</param>
+    /// <param name="sent">Completed when the entire payload has been written to the link.</param>
     public void Add(FrameType type, byte[] payload, TaskCompletionSource? sent = null)
     {
         if (_writeError is not null && type == FrameType.Message)
@@ -51,7 +51,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
         link.Schedule(this);
     }
 
-    /// <summary>Removes the frames that wait.</summary>
+    /// <summary>Removes and returns all queued frames.</summary>
     public Outgoing[] TakeAll()
     {
         Outgoing[] all = [.. _outgoing];
@@ -60,7 +60,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
         return all;
     }
 
-    /// <summary>Drops the frames that wait, and all later messages.</summary>
+    /// <summary>Fails all queued frames and any future messages.</summary>
     public void FailWrites(Func<Exception> error)
     {
         _writeError ??= error;
@@ -101,8 +101,8 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
         }
     }
 
-    /// <summary>Processes a message, a part of one, or credit.</summary>
-    /// <exception cref="InvalidDataException">The other side has exceeded a limit.</exception>
+    /// <summary>Processes a message, fragment or credit frame.</summary>
+    /// <exception cref="InvalidDataException">The peer exceeded a limit.</exception>
     public void Receive(FrameType type, ReadOnlySpan<byte> payload)
     {
         if (type == FrameType.Credit)
@@ -116,7 +116,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
             throw new InvalidDataException($"a message exceeds the window of its call, or the limit of {maxMessageSize} bytes");
         }
 
-        // This is a barrier: either OnTaken sees the debt, or GiveCredit sees that the message was taken.
+        // Acts as a memory barrier: either OnTaken sees the owed credit, or GiveCredit sees that the message was consumed.
         Interlocked.Add(ref _owedCredit, payload.Length + FrameCost);
         if (type == FrameType.Part || _parts is not null)
         {
@@ -135,7 +135,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
         GiveCredit();
     }
 
-    /// <summary>Notes that the reader has taken a message. Thread-safe.</summary>
+    /// <summary>Signals that the reader has consumed a message. Thread-safe.</summary>
     public void OnTaken()
     {
         if (Interlocked.Decrement(ref _unread) == 0 && Volatile.Read(ref _owedCredit) >= MinCredit)
@@ -169,7 +169,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
     {
         public void Fail(Exception error)
         {
-            // Nobody awaits the only request of a call. Reading the exception marks it as observed.
+            // Single-request calls never await their write, so read the exception to mark it as observed.
             Sent?.TrySetException(error);
             _ = Sent?.Task.Exception;
         }

@@ -6,8 +6,8 @@ using Swarm.Rpc.Tls;
 namespace Swarm.Rpc.Links;
 
 /// <summary>
-/// A TCP connection that needs no thread pool. Read it only on the thread of its poller. Any thread can write or close it. A write never blocks:
-/// the stream keeps what the kernel does not take.
+/// A TCP stream that does not use the thread pool. Reads must run on the poller thread, but any thread can write or close. Writes never
+/// block; data the kernel cannot accept yet is buffered.
 /// </summary>
 internal sealed class PolledStream : Stream
 {
@@ -21,7 +21,7 @@ internal sealed class PolledStream : Stream
     private bool _isReadable;
     private bool _isClosed;
 
-    /// <summary>Creates a stream that owns a connected socket. It starts with the poller of its handshake.</summary>
+    /// <summary>Creates a stream that owns a connected socket and initially uses the given handshake poller.</summary>
     public PolledStream(Socket socket, SocketPoller poller, TimeProvider time)
     {
         _poller = poller;
@@ -30,10 +30,10 @@ internal sealed class PolledStream : Stream
         _monitor = new TcpMonitor(socket, TlsDialer.UnreachableTimeout, time, () => Close(discards: true));
     }
 
-    /// <summary>Gets the number of bytes that the kernel has not taken yet.</summary>
+    /// <summary>Gets the number of buffered bytes not yet accepted by the kernel.</summary>
     public int Unsent => _unsentBytes;
 
-    /// <summary>Gets or sets the action that runs when <see cref="Unsent"/> has become 0.</summary>
+    /// <summary>Gets or sets the callback invoked when <see cref="Unsent"/> reaches 0.</summary>
     public Action? Drained { get; set; }
 
     public override bool CanRead => true;
@@ -50,8 +50,8 @@ internal sealed class PolledStream : Stream
         set => throw NotSupported();
     }
 
-    /// <summary>Moves the stream to the poller for open links, and runs the reader there.</summary>
-    /// <returns>False if the stream is closed, or the other side has not read the handshake.</returns>
+    /// <summary>Moves the stream to the poller for established links and starts the reader there.</summary>
+    /// <returns>False if the stream is closed or still has unsent handshake data.</returns>
     public bool TryMoveToLinks(Action read)
     {
         lock (_gate)
@@ -71,7 +71,8 @@ internal sealed class PolledStream : Stream
     {
         while (true)
         {
-            // Each read waits for its turn, so a fast sender does not delay the other sockets. TLS waits with an empty buffer.
+            // Yield to the poller on every read so that a fast sender can't starve other sockets. SslStream uses zero-byte reads to wait
+            // for data.
             if (!_isReadable && !await _poller.WaitAsync(_socket, SelectMode.SelectRead))
             {
                 throw new IOException("the connection was closed");
@@ -94,7 +95,7 @@ internal sealed class PolledStream : Stream
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    /// <summary>Sends bytes. Only the reader learns of an error.</summary>
+    /// <summary>Writes bytes without blocking. Errors surface only on reads.</summary>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         lock (_gate)
@@ -164,7 +165,7 @@ internal sealed class PolledStream : Stream
             {
                 if (discards)
                 {
-                    // Do not wait for the data that the other machine cannot receive.
+                    // The peer is unreachable, so discard unsent data instead of lingering.
                     _socket.Close(0);
                 }
 
@@ -173,7 +174,7 @@ internal sealed class PolledStream : Stream
         }
     }
 
-    // Call this with the lock. After an error, all bytes count as sent: the reader then fails, too.
+    // The caller must hold the lock. On error, reports all bytes as sent and leaves the reader to surface the failure.
     private int Send(ReadOnlySpan<byte> bytes)
     {
         int count = _socket.Send(bytes, SocketFlags.None, out SocketError error);

@@ -8,19 +8,19 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>The end of a link that serves calls. The interceptors of its methods check each call and each message. Belongs to its mailbox.</summary>
-/// <param name="mailbox">Runs the link and its services.</param>
-/// <param name="methods">The methods of the server. Only the vital ones are served.</param>
-/// <param name="peer">The other node.</param>
-/// <param name="maxCalls">The number of calls that the client may have open. 0 rejects the link.</param>
-/// <param name="onClosed">Called once.</param>
+/// <summary>The server end of a link. Method interceptors authorize each call and message. Use only from the link's mailbox.</summary>
+/// <param name="mailbox">The mailbox that runs the link and its services.</param>
+/// <param name="methods">The server's methods. Only those in <c>VitalMethods</c> are served.</param>
+/// <param name="peer">The remote node's identity.</param>
+/// <param name="maxCalls">The maximum number of concurrent calls, or 0 to reject the link.</param>
+/// <param name="onClosed">Called once, when the link closes.</param>
 internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdentity peer, int maxCalls, Action onClosed) : LinkEnd(mailbox)
 {
     private const int MaxDetailLength = 8 * 1024;
 
     private readonly Dictionary<uint, Call> _calls = [];
 
-    // The certificate decides, because this server may not know yet that its new leader was promoted.
+    // Use the role in the certificate, because this server may not know yet that its new leader was promoted.
     private readonly int _maxRequestSize =
         peer.Subject?.OrganizationalUnit == SwarmRoleNames.Manager ? SwarmDefaults.MaxMessageSize : LinkFrames.MaxRequestSizeOfWorker;
     private bool _isGoingAway;
@@ -37,7 +37,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
         }
     }
 
-    /// <summary>Rejects further calls. The link closes after its last call.</summary>
+    /// <summary>Rejects new calls and closes the link once in-flight calls complete.</summary>
     public void GoAway()
     {
         if (!_isGoingAway)
@@ -49,7 +49,9 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
         CloseWhenIdle();
     }
 
-    /// <summary>Closes the link after its calls with a deadline. The other calls are streams that never end.</summary>
+    /// <summary>
+    /// Closes the link once all calls that have a deadline complete. The others are open-ended streams and are not awaited.
+    /// </summary>
     public void Stop()
     {
         _isStopping = true;
@@ -94,7 +96,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
 
     private void Start(uint number, LinkCallStart start)
     {
-        // A cancelled call counts until its service has ended. So the server permits more calls than the client counts.
+        // Allow more calls than advertised, because a canceled call still counts here until its handler returns.
         if (_isGoingAway || _calls.Count >= 2 * maxCalls)
         {
             var rejection = new LinkCallStatus
@@ -116,7 +118,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
         call.Begin(Mailbox, isVital ? methods : null, start.Method, headers, timeout, peer);
     }
 
-    // Services write in their own mailboxes.
+    // Services write from other mailboxes, so writes are posted to the link's mailbox.
     private sealed class Call : ServerCall
     {
         private readonly ServerLink _link;
@@ -146,7 +148,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
 
         protected override void SendHeaders(Metadata headers)
         {
-            // The first message also shows that there are no headers.
+            // Empty headers are implied by the first message.
             if (headers.Count > 0)
             {
                 byte[] payload = new LinkCallStatus { Headers = { LinkFrames.ToHeaders(headers) } }.ToByteArray();

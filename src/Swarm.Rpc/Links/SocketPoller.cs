@@ -7,8 +7,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Rpc.Links;
 
 /// <summary>
-/// One vital thread that waits for many sockets. The asynchronous methods of sockets would need the thread pool. The thread has no
-/// synchronization context, so all code that awaits a result of this class continues on it. Only <see cref="Post"/> is thread-safe.
+/// Polls many sockets on one dedicated thread, because the async socket APIs depend on the thread pool. The thread has no synchronization
+/// context, so continuations of this class's tasks run inline on it. Only <see cref="Post"/> is thread-safe.
 /// </summary>
 internal sealed class SocketPoller(string name)
 {
@@ -26,15 +26,17 @@ internal sealed class SocketPoller(string name)
     private bool _isRunning;
     private bool _isSignalled;
 
-    /// <summary>Gets the poller for new connections, and for the handshakes with nodes. They are slow, so open links do not use it.</summary>
+    /// <summary>
+    /// Gets the poller for new connections and node handshakes, which are too slow to share a thread with established links.
+    /// </summary>
     public static SocketPoller Handshakes { get; } = new("swarm-accept");
 
-    /// <summary>Gets the poller for the handshakes with unknown addresses. A flood of them then delays no node.</summary>
+    /// <summary>Gets the poller for handshakes from unknown addresses, isolated so that a flood cannot delay cluster nodes.</summary>
     public static SocketPoller Strangers { get; } = new("swarm-strangers");
 
     public static SocketPoller Links { get; } = new("swarm-links");
 
-    /// <summary>Runs work on the thread. It must neither block nor throw.</summary>
+    /// <summary>Queues work to the poller thread. The work must not block or throw.</summary>
     public void Post(Action work)
     {
         lock (_gate)
@@ -54,7 +56,7 @@ internal sealed class SocketPoller(string name)
         }
     }
 
-    /// <summary>Waits, and continues on the thread.</summary>
+    /// <summary>Waits for a delay and resumes on the poller thread.</summary>
     public async Task DelayAsync(TimeSpan delay, TimeProvider time)
     {
         var passed = new TaskCompletionSource();
@@ -79,7 +81,7 @@ internal sealed class SocketPoller(string name)
         return ready.Task;
     }
 
-    /// <summary>Closes a socket. No other thread may do this while the poller waits for it.</summary>
+    /// <summary>Closes a socket. A socket that is being polled must be closed only on the poller thread.</summary>
     public void Close(Socket socket)
     {
         socket.Dispose();
@@ -87,7 +89,8 @@ internal sealed class SocketPoller(string name)
         Complete(_writers, socket, isReady: false);
     }
 
-    // A socket that is connected to itself accepts no data of others. On Linux, it also works while the loopback interface is down.
+    // Connecting the socket to itself blocks data from other senders. On Linux, a Unix socket works even when the loopback interface is
+    // down.
     private static Socket CreateWakeSocket()
     {
         EndPoint address = OperatingSystem.IsLinux()
@@ -118,7 +121,7 @@ internal sealed class SocketPoller(string name)
         } while (Poll() || !TryStop());
     }
 
-    // Returns false if nothing has happened for a long time.
+    // Returns false if the poll timed out with no activity.
     private bool Poll()
     {
         _readable.Clear();

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Links;
 
-/// <summary>Connects a link with its TLS stream. It reads on the thread of the poller, and writes in the mailbox of the link.</summary>
+/// <summary>Connects a link to its TLS stream. Reads run on the poller thread, and writes run in the link's mailbox.</summary>
 internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) : ILinkWire
 {
     private const int ReadSize = 32 * 1024;
@@ -15,7 +15,7 @@ internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) 
 
     public int Unsent => socket.Unsent;
 
-    /// <summary>Starts to read, after the handshake. Returns false if the connection is closed.</summary>
+    /// <summary>Starts the read loop after the handshake. Returns false if the connection is closed.</summary>
     public bool TryStart()
     {
         socket.Drained = () => link.Mailbox.Post(link.Flush);
@@ -31,7 +31,7 @@ internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) 
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
         {
-            // The reader then closes the link.
+            // Closing the socket causes the read loop to close the link.
             Close();
         }
     }

@@ -5,9 +5,9 @@ using Swarm.Core.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Selects the manager to call, with the algorithm of SwarmKit's "remotes". Each manager has a weight. Each observation moves the weight
-/// half-way to the observed value, within ±<see cref="MaxWeight"/>. The selection is random, in proportion to the weights. A manager whose
-/// weight is zero or negative is almost never selected if another manager is available.
+/// Picks a manager to call by weighted random selection, using SwarmKit's "remotes" algorithm. Each observation moves a manager's weight
+/// halfway toward the observed value, within ±<see cref="MaxWeight"/>. Managers with a zero or negative weight are almost never picked
+/// while others are available.
 /// </summary>
 /// <param name="random">The source of random numbers.</param>
 /// <remarks>Deterministic: the same calls with the same seed select the same managers. Not thread-safe.</remarks>
@@ -19,21 +19,21 @@ public sealed class ManagerPicker(SeededRandom random)
     /// <summary>The maximum absolute value of a weight.</summary>
     internal const int MaxWeight = 256;
 
-    /// <summary>The maximum number of managers. When it is reached, new managers are ignored.</summary>
+    /// <summary>The maximum number of managers tracked. Additional managers are ignored.</summary>
     internal const int MaxPeers = 256;
 
     private const double Smoothing = 0.5;
 
-    // Without this value, managers with weight 0 could never be selected. All of them get the same probability.
+    // Gives managers with zero weight a small, equal chance of being picked.
     private const double Bias = 0.001;
 
     private readonly List<(ManagerPeer Peer, int Weight)> _peers = [];
 
-    /// <summary>Gets the known managers with their weights, in the order in which they were added.</summary>
+    /// <summary>Gets the known managers and their weights, in insertion order.</summary>
     public IReadOnlyList<(ManagerPeer Peer, int Weight)> Peers => _peers;
 
     /// <summary>Records an observed weight, for example from a manager list.</summary>
-    /// <param name="peer">The manager. It is added if it is not known.</param>
+    /// <param name="peer">The manager, which is added if not already known.</param>
     public void Observe(ManagerPeer peer, int weight)
     {
         int bounded = Math.Clamp(weight, -MaxWeight, MaxWeight);
@@ -56,10 +56,9 @@ public sealed class ManagerPicker(SeededRandom random)
     public void ObserveFailure(ManagerPeer peer) => ObserveKnown(peer, -ObservationWeight);
 
     /// <summary>
-    /// Replaces the known managers with a list that a manager sent. The weights in the list are recorded as observations. Managers that are
-    /// not in the list are removed. An empty list is ignored.
+    /// Replaces the known managers with a list received from a manager, recording its weights as observations. An empty list is ignored.
     /// </summary>
-    /// <param name="managers">The list.</param>
+    /// <param name="managers">The new manager list.</param>
     public void Replace(IEnumerable<WeightedPeer> managers)
     {
         List<(ManagerPeer Peer, int Weight)> given =
@@ -85,7 +84,7 @@ public sealed class ManagerPicker(SeededRandom random)
 
     /// <summary>Selects a manager at random, in proportion to the weights.</summary>
     /// <param name="exclude">The managers that must not be selected.</param>
-    /// <returns>The manager. Null if there is none.</returns>
+    /// <returns>The selected manager, or null if none is available.</returns>
     public ManagerPeer? Pick(params ReadOnlySpan<ManagerPeer> exclude)
     {
         double total = 0;

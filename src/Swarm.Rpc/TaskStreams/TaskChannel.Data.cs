@@ -28,7 +28,7 @@ public sealed partial class TaskChannel
     /// <summary>Wraps the client's end of an accepted connect operation in a stream, which then owns the channel.</summary>
     public TaskConnection AsConnection() => new TunnelConnection(this);
 
-    /// <summary>Sends a copy of the bytes, in as many data frames as they need.</summary>
+    /// <summary>Sends a copy of the bytes, split into data frames as needed.</summary>
     public async Task SendDataAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         while (!data.IsEmpty)

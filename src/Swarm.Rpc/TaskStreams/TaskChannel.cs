@@ -14,10 +14,10 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial class TaskChannel : IAsyncDisposable
 {
-    /// <summary>The reason of a NotFound error: the task is deleted, being removed, or unknown.</summary>
+    /// <summary>The reason for a NotFound error when the task is deleted, being removed, or unknown.</summary>
     public const string TaskGoneReason = "task-gone";
 
-    /// <summary>The reason of a FailedPrecondition error: the operation needs a running task, and the task has stopped.</summary>
+    /// <summary>The reason for a FailedPrecondition error when the operation requires a running task but the task has stopped.</summary>
     public const string TaskStoppedReason = "task-stopped";
 
     /// <summary>The largest payload of a data frame: 32 KiB.</summary>
@@ -88,14 +88,14 @@ public sealed partial class TaskChannel : IAsyncDisposable
     public static Task<TaskChannel> AcceptAsync(CallInvoker manager, TimeProvider time, CancellationToken cancellationToken) =>
         StartAsync(new TaskStreams.TaskStreamsClient(manager).Serve(default(CallOptions)), null, time, cancellationToken);
 
-    /// <summary>Creates the error with <see cref="TaskGoneReason"/>.</summary>
+    /// <summary>Creates a NotFound error with <see cref="TaskGoneReason"/>.</summary>
     public static SwarmException TaskGone(string taskId) =>
         new(SwarmErrorCode.NotFound, $"task {taskId} not found. It may have been removed") { Reason = TaskGoneReason };
 
     /// <summary>
     /// Waits for credit and queues a frame, so its bytes must not change afterward. Does nothing once the node has completed successfully.
     /// </summary>
-    /// <exception cref="SwarmException">The operation has failed, or the path is broken (Unavailable).</exception>
+    /// <exception cref="SwarmException">The operation failed, or the connection was lost (Unavailable).</exception>
     public async Task SendAsync(TaskFrame frame, CancellationToken cancellationToken)
     {
         int cost = GetCost(frame);
@@ -127,7 +127,9 @@ public sealed partial class TaskChannel : IAsyncDisposable
     }
 
     /// <summary>Reads the next frame, or null once the node has completed successfully. A canceled read loses nothing.</summary>
-    /// <exception cref="SwarmException">The operation has failed, or the path is broken. Earlier frames come first.</exception>
+    /// <exception cref="SwarmException">
+    /// The operation failed, or the connection was lost. Thrown only after all buffered frames have been read.
+    /// </exception>
     public async Task<TaskFrame?> ReadAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -174,7 +176,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
         }
     }
 
-    /// <summary>Breaks the channel immediately.</summary>
+    /// <summary>Aborts the channel immediately.</summary>
     public void Abort() => Close(Broken("it was closed"));
 
     /// <inheritdoc/>

@@ -35,7 +35,7 @@ internal sealed class TaskFileContent(TaskChannel channel, long length) : Stream
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    // The base method would leave the caller's mailbox.
+    // The base implementation would resume outside the caller's mailbox.
     public override async Task CopyToAsync(Stream destination, int bufferSize, CancellationToken cancellationToken)
     {
         while (_position < length)

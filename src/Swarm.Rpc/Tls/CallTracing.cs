@@ -6,14 +6,16 @@ using Grpc.Core.Interceptors;
 namespace Swarm.Rpc.Tls;
 
 /// <summary>
-/// Client interceptor that keeps calls without a trace out of the traces of the application. Nodes make such calls all the time. The gRPC
-/// library has no switch for its activities, so they get a parent that is not sampled.
+/// Client interceptor that keeps the nodes' frequent untraced calls out of the application's traces. The gRPC library's activities cannot
+/// be turned off, so they are given an unsampled parent.
 /// </summary>
 internal sealed class CallTracing : Interceptor
 {
     private static readonly Activity Unsampled = StartUnsampled();
 
-    /// <summary>Adds the trace of the caller to a request, if it has one. <see cref="HttpClient"/> would also start an activity.</summary>
+    /// <summary>
+    /// Adds the caller's trace context, if any, to a request. Leaving this to <see cref="HttpClient"/> would start an extra activity.
+    /// </summary>
     public static void Propagate(HttpRequestMessage request)
     {
         if (Activity.Current is { } current && current.TraceId != Unsampled.TraceId)
@@ -64,7 +66,7 @@ internal sealed class CallTracing : Interceptor
         }
     }
 
-    // It never stops, so no listener exports it.
+    // The activity is never stopped, so no listener exports it.
     private static Activity StartUnsampled()
     {
         Activity? before = Activity.Current;

@@ -5,8 +5,8 @@ using System.Net.Sockets;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// A TCP connection that ends soon after the other machine becomes unreachable. After a network interruption, TCP repeats packets at
-/// intervals that grow with the length of the interruption. A new connection works sooner.
+/// A TCP stream that closes soon after the peer becomes unreachable. TCP retransmissions back off during a network outage, so reconnecting
+/// is faster than waiting for the old connection to recover.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MonitoredTcpStream : NetworkStream
@@ -51,7 +51,7 @@ public sealed class MonitoredTcpStream : NetworkStream
 
     private void Abort()
     {
-        // Do not wait for the data that the other machine cannot receive.
+        // Discard unsent data, since the peer cannot receive it.
         Socket.Close(0);
         Dispose();
     }

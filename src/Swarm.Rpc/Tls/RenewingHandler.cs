@@ -5,13 +5,13 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc.Tls;
 
 /// <summary>
-/// Sends each request over a connection with this node's newest certificate, to a server whose certificate has not expired. Servers
-/// authorize every call with the certificate of its connection. So a connection that is never replaced would fail one day. Old connections
-/// close after their last request. Thread-safe.
+/// An HTTP handler that replaces its connections when this node's certificate is renewed or the server's expires. Servers authorize each
+/// call against the connection's certificate, so a long-lived connection would eventually fail. Old connections close after their last
+/// request. Thread-safe.
 /// </summary>
 /// <param name="dialer">Creates the dialer for new connections.</param>
-/// <param name="trust">Contains the newest certificate.</param>
-/// <param name="time">The clock for the expiry of certificates.</param>
+/// <param name="trust">Provides the current certificate.</param>
+/// <param name="time">The clock used to check certificate expiration.</param>
 internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, TimeProvider time) : HttpMessageHandler
 {
     private readonly Lock _gate = new();
@@ -19,7 +19,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
     private int _generation;
     private bool _disposed;
 
-    /// <summary>Gets how often old connections were replaced with new ones.</summary>
+    /// <summary>Gets the number of times the connection pool has been replaced.</summary>
     public int Generation
     {
         get
@@ -53,8 +53,8 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         }
         catch (HttpRequestException e) when (pool.Dialer.Rejection is { } rejection && !IsExplained(e))
         {
-            // The stream knows the reason for the rejection. Reading, writing and connection setup run concurrently. Depending on which of
-            // them fails first, the HTTP handler includes this reason or not.
+            // Reads, writes and connection setup race, so the HTTP handler's exception does not always include the rejection reason. Use
+            // the one that the stream recorded.
             throw new HttpRequestException(e.HttpRequestError, rejection.Message, rejection);
         }
         finally
@@ -84,7 +84,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
 
     private static bool IsExplained(Exception? e) => e is SwarmException || (e?.InnerException is { } cause && IsExplained(cause));
 
-    // Call this with the lock.
+    // The caller must hold the lock.
     private Pool GetCurrentPool()
     {
         IPeerCredentials? own = trust.Current;
@@ -105,7 +105,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         return newPool;
     }
 
-    // Call this with the lock. Disposing the invoker does not end requests whose response has started.
+    // The caller must hold the lock. Disposing the invoker does not abort requests whose response has started.
     private void CloseIfDone(Pool pool)
     {
         if (pool != _pool && pool.PendingRequests == 0)
@@ -139,9 +139,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
 
         public TlsDialer Dialer { get; }
 
-        /// <summary>
-        /// Gets the newest credentials at the time when the pool was created. Its connections use these or newer credentials.
-        /// </summary>
+        /// <summary>Gets the credentials that were current when the pool was created. Its connections use these or newer ones.</summary>
         public IPeerCredentials? Own { get; }
 
         public HttpMessageInvoker Invoker { get; }

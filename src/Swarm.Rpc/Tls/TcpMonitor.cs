@@ -4,10 +4,10 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Notices that the machine at the other end of a TCP connection has become unreachable. Thread-safe.</summary>
+/// <summary>Detects when a TCP peer becomes unreachable. Thread-safe.</summary>
 /// <remarks>
-/// The socket option TCP_USER_TIMEOUT is not suitable. It also closes connections to a program that reads nothing for this time. So this
-/// class reads the state of the connection from the kernel. Windows and macOS have an option that limits only retransmissions.
+/// On Linux, this polls the kernel's connection state, because TCP_USER_TIMEOUT would also disconnect a peer that has merely stopped
+/// reading. Windows and macOS have a socket option that limits only retransmissions.
 /// </remarks>
 internal sealed class TcpMonitor : IDisposable
 {
@@ -28,7 +28,7 @@ internal sealed class TcpMonitor : IDisposable
         _onUnreachable = onUnreachable;
         _detector = new UnreachablePeerDetector(timeout);
 
-        // An idle connection sends nothing that the other machine could acknowledge.
+        // Without keep-alives, an idle connection gives the peer nothing to acknowledge.
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 30);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 5);
@@ -46,7 +46,7 @@ internal sealed class TcpMonitor : IDisposable
 
     public void Dispose() => _timer?.Dispose();
 
-    // The timer runs only while the other machine has something to acknowledge. The kernel itself checks an idle connection.
+    // The timer runs only while data is unacknowledged. TCP keep-alive covers idle connections.
     public void OnWrite()
     {
         lock (_detector)
@@ -62,8 +62,8 @@ internal sealed class TcpMonitor : IDisposable
 
     private void Check()
     {
-        // The offsets belong to struct tcp_info of Linux: tcpi_retransmits, tcpi_probes, tcpi_last_data_sent, tcpi_last_ack_recv,
-        // tcpi_unacked and tcpi_notsent_bytes. Kernels before 4.6 do not have the last one.
+        // The offsets below are into Linux's struct tcp_info: tcpi_retransmits, tcpi_probes, tcpi_last_data_sent, tcpi_last_ack_recv,
+        // tcpi_unacked and tcpi_notsent_bytes. The last requires kernel 4.6.
         Span<byte> info = stackalloc byte[148];
         try
         {
@@ -74,7 +74,7 @@ internal sealed class TcpMonitor : IDisposable
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            // The connection has ended.
+            // The connection is closed.
             _timer!.Dispose();
             return;
         }
@@ -106,16 +106,16 @@ internal sealed class TcpMonitor : IDisposable
 }
 
 /// <summary>
-/// Decides when the machine at the other end of a TCP connection is unreachable: it acknowledges nothing for some time, although the kernel
-/// repeats its packets. A program that does not read is no reason, because the kernel of its machine still responds. Not thread-safe.
+/// Declares a TCP peer unreachable when retransmissions go unacknowledged for too long. A process that has merely stopped reading does not
+/// count, because its kernel still responds. Not thread-safe.
 /// </summary>
-/// <param name="timeout">The time without a response after which the machine is unreachable.</param>
+/// <param name="timeout">How long the peer can stay silent before it is considered unreachable.</param>
 internal sealed class UnreachablePeerDetector(TimeSpan timeout)
 {
     private TimeSpan? _unansweredSince;
 
-    /// <summary>Processes the state of the connection. Call this method several times within the timeout.</summary>
-    /// <returns>True if the machine is unreachable.</returns>
+    /// <summary>Processes a sample of the connection state. Call this several times per timeout period.</summary>
+    /// <returns>True if the peer is unreachable.</returns>
     public bool Step(TcpState state, TimeSpan now)
     {
         if (!state.IsUnanswered)
@@ -135,15 +135,15 @@ internal sealed class UnreachablePeerDetector(TimeSpan timeout)
 }
 
 /// <summary>The state of a TCP connection, as the kernel reports it.</summary>
-/// <param name="Repeats">The number of times that the oldest packet was sent again.</param>
-/// <param name="Probes">The number of probes without a response.</param>
-/// <param name="SinceSent">The time since data was sent.</param>
-/// <param name="SinceResponse">The time since the other machine acknowledged anything.</param>
+/// <param name="Repeats">The number of times the oldest packet has been retransmitted.</param>
+/// <param name="Probes">The number of unanswered probes.</param>
+/// <param name="SinceSent">The time since data was last sent.</param>
+/// <param name="SinceResponse">The time since the peer's last acknowledgment.</param>
 internal readonly record struct TcpState(int Repeats, int Probes, TimeSpan SinceSent, TimeSpan SinceResponse)
 {
     /// <summary>
-    /// Gets whether the other machine has not responded to the last packet. If it responds that its buffer is full, the kernel continues to
-    /// repeat the packet at growing intervals. So the number of repeats alone does not show an interruption.
+    /// Gets whether the last packet is unanswered. The retransmission count alone does not indicate an outage, because the kernel also
+    /// retransmits when the peer reports a full buffer.
     /// </summary>
     public bool IsUnanswered => Probes > 0 || (Repeats > 0 && SinceSent < SinceResponse);
 }

@@ -11,10 +11,10 @@ using Swarm.Unix;
 
 namespace Swarm.Rpc.Tls;
 
-/// <summary>Opens the connections of one channel: a TCP or unix socket, then TLS.</summary>
+/// <summary>Opens a channel's TLS connections over TCP or a Unix socket.</summary>
 /// <remarks>
-/// This class does TLS itself because the HTTP handler is too limited. The handler takes the server name only from the URI, never changes
-/// its certificate, and trusts the root certificates of the platform.
+/// TLS is handled here because the HTTP handler takes the server name only from the URI, never changes its certificate, and trusts the
+/// platform's root certificates.
 /// </remarks>
 internal sealed class TlsDialer(EndPoint endPoint, string address, string serverName, RpcTrust trust, RpcClientOptions options)
 {
@@ -23,13 +23,11 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
     private volatile ClientSslStream? _lastStream;
     private long _trustedUntil = DateTimeOffset.MaxValue.UtcTicks;
 
-    /// <summary>
-    /// Gets the reason why the last connection ended before the server sent data. Null if the server sent data or the connection is open.
-    /// </summary>
+    /// <summary>Gets the error if the last connection closed before the server sent any data; otherwise, null.</summary>
     public SwarmException? Rejection => _lastStream?.Rejection;
 
     /// <summary>
-    /// Gets the earliest expiry time of the certificates that the server sent. The maximum value if certificates are not validated.
+    /// Gets the earliest expiration time of the server certificates seen so far, or the maximum value if validation is disabled.
     /// </summary>
     public DateTimeOffset TrustedUntil => new(Volatile.Read(ref _trustedUntil), TimeSpan.Zero);
 
@@ -118,8 +116,8 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
     }
 
-    /// <summary>Does the handshake of TLS.</summary>
-    /// <param name="plain">The connection. The result owns it.</param>
+    /// <summary>Performs the TLS handshake.</summary>
+    /// <param name="plain">The underlying connection. The returned stream takes ownership of it.</param>
     /// <param name="preferred">A protocol that the server can select instead of HTTP/2.</param>
     /// <param name="cancellationToken">Cancels the handshake.</param>
     public async Task<SslStream> SecureAsync(Stream plain, SslApplicationProtocol? preferred, CancellationToken cancellationToken)
@@ -138,7 +136,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
                     CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
                     ClientCertificateContext = own,
 
-                    // All managers have the same name. A resumed session would keep the certificates of an earlier connection.
+                    // All managers share one server name, and a resumed session would reuse an earlier connection's certificates.
                     AllowTlsResume = false,
                     RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
                     {
@@ -175,7 +173,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
             throw;
         }
 
-        // SwarmKit's nodes do not negotiate a protocol after their certificate was renewed. They still use HTTP/2.
+        // SwarmKit nodes skip ALPN after a certificate renewal, but still use HTTP/2.
         if (
             tls.NegotiatedApplicationProtocol is { Protocol.Length: > 0 } named
             && named != SslApplicationProtocol.Http2
@@ -244,21 +242,18 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
 }
 
 /// <summary>
-/// A client TLS stream that detects that the server rejected the connection. With TLS 1.3, the client finishes its handshake before the
-/// server validates the client's certificate. So the client sees a rejection only as a connection that ends before the first byte from the
-/// server.
+/// A client TLS stream that detects rejection by the server. In TLS 1.3, the client completes its handshake before the server validates the
+/// client certificate, so the only sign of rejection is that the connection closes before any data arrives.
 /// </summary>
-/// <param name="plain">The connection. This stream owns it.</param>
-/// <param name="address">The address of the server, for error messages.</param>
-/// <param name="side">The term for this side in error messages: node or client. Null if this side sent no certificate.</param>
+/// <param name="plain">The underlying connection, which this stream owns.</param>
+/// <param name="address">The server address, for error messages.</param>
+/// <param name="side">What error messages call this side ("node" or "client"), or null if it sent no certificate.</param>
 internal sealed class ClientSslStream(Stream plain, string address, string? side) : SslStream(plain, leaveInnerStreamOpen: false)
 {
     private volatile bool _hasReceivedData;
     private volatile SwarmException? _rejection;
 
-    /// <summary>
-    /// Gets the reason why the connection ended before the server sent data. Null if the server sent data or the connection is open.
-    /// </summary>
+    /// <summary>Gets the error if the connection closed before the server sent any data; otherwise, null.</summary>
     public SwarmException? Rejection => _rejection;
 
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
@@ -287,7 +282,7 @@ internal sealed class ClientSslStream(Stream plain, string address, string? side
         throw Rejected(cause);
     }
 
-    // The reader closes the stream when the connection ends. So a write can fail first, also because the stream is already closed.
+    // A write may be the first to report the rejection, and may find that the reader has already disposed the stream.
     private async ValueTask WriteFirstAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken)
     {
         try

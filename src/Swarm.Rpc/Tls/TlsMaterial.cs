@@ -32,7 +32,7 @@ public sealed class TlsMaterial
         }
         catch (CryptographicException)
         {
-            // Do not include the cause, because no part of a key may appear in a log.
+            // Omit the inner exception to keep key material out of the logs.
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the private key cannot be read");
         }
 
@@ -49,7 +49,7 @@ public sealed class TlsMaterial
     /// <summary>Gets the TLS objects for these credentials.</summary>
     public static TlsMaterial Of(IPeerCredentials credentials) => Opened.GetValue(credentials, static c => new TlsMaterial(c));
 
-    /// <summary>Gets the root certificates in a PEM text. Callers share them, and must not dispose them.</summary>
+    /// <summary>Parses PEM-encoded root certificates. The results are shared and must not be disposed.</summary>
     public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
         {
             IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
@@ -62,8 +62,7 @@ public sealed class TlsMaterial
         });
 
     /// <summary>
-    /// Creates a policy with which the platform builds a short chain and does not use the network. The result of the platform's validation
-    /// is ignored.
+    /// Creates a policy that keeps the platform's chain building minimal and offline, since its validation result is ignored.
     /// </summary>
     public static X509ChainPolicy OfflineChainPolicy() =>
         new()
@@ -73,11 +72,11 @@ public sealed class TlsMaterial
             DisableCertificateDownloads = true,
         };
 
-    /// <summary>Gets the intermediate certificates that a peer has sent in its handshake.</summary>
+    /// <summary>Gets the intermediate certificates that a peer sent during the handshake.</summary>
     public static IReadOnlyList<X509Certificate2> GetSent(X509Chain? chain) => chain is null ? [] : [.. chain.ChainPolicy.ExtraStore];
 
-    /// <summary>Validates the certificate of a peer.</summary>
-    /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
+    /// <summary>Validates a peer's certificate.</summary>
+    /// <returns>The reason the certificate was rejected, or null if it is trusted.</returns>
     public static string? Validate(
         X509Certificate? certificate,
         IReadOnlyList<X509Certificate2> sent,
@@ -122,7 +121,8 @@ public sealed class TlsMaterial
             }
             catch (MissingFieldException)
             {
-                // This .NET runtime has no such field. Nodes of SwarmKit that know only the old root reject this node until they receive the new root.
+                // This .NET runtime lacks the field. SwarmKit nodes that trust only the old root will reject this node until they receive
+                // the new one.
             }
         }
 

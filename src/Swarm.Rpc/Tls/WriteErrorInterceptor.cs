@@ -6,8 +6,8 @@ using Swarm.Core;
 namespace Swarm.Rpc.Tls;
 
 /// <summary>
-/// Client interceptor that converts write errors on a broken connection into <see cref="RpcException"/>, as for reads. Without it, the gRPC
-/// library throws the exceptions of the HTTP layer.
+/// Client interceptor that reports write errors on a broken connection as <see cref="RpcException"/>, matching read errors. The gRPC
+/// library would otherwise leak HTTP-layer exceptions.
 /// </summary>
 internal sealed class WriteErrorInterceptor : Interceptor
 {

@@ -8,13 +8,13 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>Converts messages of the cluster to messages of the Container Storage Interface (CSI), and back. Thread-safe.</summary>
+/// <summary>Converts between cluster messages and Container Storage Interface (CSI) messages. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class CsiMessages
 {
-    /// <summary>Converts an access mode.</summary>
-    /// <param name="access">The access mode of the volume, or null.</param>
-    /// <returns>A new message. Several tasks on one node count as one user, because CSI plugins only know nodes.</returns>
+    /// <summary>Converts an access mode to a CSI volume capability.</summary>
+    /// <param name="access">The volume's access mode, or null.</param>
+    /// <returns>A new capability. Tasks on the same node count as one consumer, because CSI plugins only see nodes.</returns>
     public static Csi.VolumeCapability ToCapability(VolumeAccessMode? access)
     {
         var capability = new Csi.VolumeCapability
@@ -34,10 +34,10 @@ public static class CsiMessages
         return capability;
     }
 
-    /// <summary>Converts a topology.</summary>
+    /// <summary>Converts a cluster topology to a CSI topology.</summary>
     public static Csi.Topology ToCsi(Topology topology) => new Csi.Topology { Segments = { topology.Segments } };
 
-    /// <summary>Converts a topology of a plugin.</summary>
+    /// <summary>Converts a CSI topology to a cluster topology.</summary>
     public static Topology FromCsi(Csi.Topology topology) => new Topology { Segments = { topology.Segments } };
 
     private static Mode ToMode(VolumeAccessMode access) =>
@@ -48,7 +48,7 @@ public static class CsiMessages
             (_, Sharing.ReadOnly) => Mode.MultiNodeReaderOnly,
             (_, Sharing.All) => Mode.MultiNodeMultiWriter,
 
-            // SwarmKit requests no mode for a volume that one task at a time uses, on any node. Plugins reject this.
+            // This includes unshared multi-node volumes. SwarmKit leaves their mode unset, which plugins reject.
             _ => Mode.MultiNodeSingleWriter,
         };
 }

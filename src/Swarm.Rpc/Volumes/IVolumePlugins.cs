@@ -4,21 +4,21 @@ using Grpc.Core;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The storage plugins of a machine. They use the Container Storage Interface (CSI). Managers call their controller part, and agents call
-/// their node part. Thread-safe.
+/// Provides a machine's Container Storage Interface (CSI) plugins. Managers call a plugin's controller service, and agents call its node
+/// service. Thread-safe.
 /// </summary>
 public interface IVolumePlugins
 {
-    /// <summary>Gets the names of all plugins. Volumes select their plugin by this name.</summary>
-    /// <value>The names, ordered.</value>
+    /// <summary>Gets the names that volumes use to select a plugin.</summary>
+    /// <value>The names, in sorted order.</value>
     IReadOnlyList<string> Names { get; }
 
-    /// <summary>Gets whether the plugins need directories on this machine. Plugins in a simulation need none.</summary>
-    /// <value>Default: true.</value>
+    /// <summary>Gets whether the plugins need directories on this machine. Simulated plugins do not.</summary>
+    /// <value>The default is true.</value>
     bool NeedDirectories => true;
 
     /// <summary>Finds a plugin.</summary>
     /// <param name="name">The name of the plugin.</param>
-    /// <returns>Sends calls to the plugin. Null if this machine does not have the plugin.</returns>
+    /// <returns>A call invoker for the plugin, or null if this machine does not have it.</returns>
     CallInvoker? Find(string name);
 }

@@ -8,19 +8,17 @@ using Swarm.Core;
 namespace Swarm.Rpc.Internal;
 
 /// <summary>
-/// Storage plugins that listen on Unix sockets, without TLS. File permissions protect the sockets. Each connection opens at the first call,
-/// and opens again after the plugin was restarted. Thread-safe.
+/// Connects to storage plugins over Unix sockets, which are protected by file permissions rather than TLS. Connections open on first use
+/// and reopen after a plugin restarts. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
 {
     private readonly SortedDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
 
-    /// <summary>Creates the connections. The plugins do not have to run yet.</summary>
-    /// <param name="sockets">The name and the path of the socket of each plugin.</param>
-    /// <exception cref="SwarmException">
-    /// InvalidArgument: a name is empty or is used twice, or the path of a socket is empty or too long.
-    /// </exception>
+    /// <summary>Creates a channel for each plugin. The plugins do not need to be running yet.</summary>
+    /// <param name="sockets">The name and socket path of each plugin.</param>
+    /// <exception cref="SwarmException">InvalidArgument: a name is empty or duplicated, or a socket path is empty or too long.</exception>
     public VolumePluginSockets(IEnumerable<KeyValuePair<string, string>> sockets)
     {
         ArgumentNullException.ThrowIfNull(sockets);

@@ -76,7 +76,7 @@ internal sealed class ArchiveUpload : Stream
         }
     }
 
-    /// <summary>Adds a file or directory at an absolute path, which replaces the file's own.</summary>
+    /// <summary>Adds a file or directory at the given absolute path, ignoring <c>file.Path</c>.</summary>
     public async Task AddAsync(string path, TaskFile file, (uint User, uint Group) owner)
     {
         // The prefix keeps the engine from mistaking a name such as "BZh" for the signature of a compressed archive.

@@ -99,7 +99,7 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
         }
     }
 
-    /// <summary>Returns the container's program if it is certainly missing, and otherwise null.</summary>
+    /// <summary>Returns the container's executable if it is known to be missing; otherwise, null.</summary>
     public async Task<string?> FindMissingProgramAsync()
     {
         // The init binary and GPU tools are only mounted when the container starts.

@@ -8,18 +8,21 @@ using MountType = Swarm.Api.Mount.Types.Type;
 namespace Swarm.Runtime.Docker.Containers;
 
 /// <summary>
-/// Replaces mounts of cluster volumes by bind mounts or devices. The agent makes each volume available at a path of the node.
+/// Replaces cluster volume mounts with bind mounts or devices, using the host path where the agent published each volume.
 /// </summary>
 internal static class ClusterMounts
 {
-    /// <summary>Replaces the mounts of cluster volumes.</summary>
-    /// <param name="task">The task, with the volumes that the managers selected.</param>
-    /// <param name="spec">The container of the task.</param>
-    /// <param name="context">The volumes of this node.</param>
-    /// <param name="devices">The volumes of the type block. A container cannot open a device that is only mounted.</param>
-    /// <returns>The same container, or a copy with other mounts.</returns>
-    /// <exception cref="TaskControllerException">Fatal: the managers selected no volume for a mount. Temporary: a volume is not available
-    /// yet.</exception>
+    /// <summary>Resolves a container's cluster volume mounts.</summary>
+    /// <param name="task">The task, including the volumes that the managers assigned to it.</param>
+    /// <param name="spec">The task's container spec.</param>
+    /// <param name="context">Provides this node's volumes.</param>
+    /// <param name="devices">
+    /// Receives the device mappings for block volumes. A bind mount alone does not let a container open a device.
+    /// </param>
+    /// <returns>A copy with resolved mounts, or the original spec if it has no cluster volumes.</returns>
+    /// <exception cref="TaskControllerException">
+    /// Fatal: a mount has no assigned volume. Temporary: a volume is not available yet.
+    /// </exception>
     public static ContainerSpec Resolve(
         ClusterTask task,
         ContainerSpec spec,

@@ -7,14 +7,14 @@ using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>Evaluates the state of a container for its task.</summary>
+/// <summary>Interprets a container's state to determine its task's outcome.</summary>
 internal static class ContainerExitStatus
 {
     // The exit code after SIGKILL: 128 plus the signal number.
     internal const int Killed = 137;
     private const int MaxProbeText = 200;
 
-    /// <summary>Gets whether the labels of a container show that it belongs to a task.</summary>
+    /// <summary>Returns whether a container's labels identify it as belonging to the task.</summary>
     public static bool BelongsTo(IDictionary<string, string>? labels, ClusterTask task) =>
         labels is not null
         && labels.TryGetValue(ContainerLabels.Owner, out string? owner)
@@ -22,7 +22,7 @@ internal static class ContainerExitStatus
         && labels.TryGetValue(ContainerLabels.TaskId, out string? id)
         && id == task.Id;
 
-    /// <summary>True if the program was started. It may have ended already.</summary>
+    /// <summary>Returns whether the container was started, even if it has since exited.</summary>
     public static bool WasStarted(ContainerInspectResponse container) =>
         container.State is { Running: true }
         || (DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset at) && at.Year > 1);
@@ -30,7 +30,7 @@ internal static class ContainerExitStatus
     public static bool HasEnded(ContainerInspectResponse container) =>
         WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
 
-    /// <summary>Gets how long a container that has ended has run. Null if the engine does not know it, as after a power failure.</summary>
+    /// <summary>Gets how long an exited container ran, or null if unknown, such as after a power failure.</summary>
     public static TimeSpan? GetRunTime(ContainerInspectResponse container) =>
         DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset start)
         && DateTimeOffset.TryParse(container.State?.FinishedAt, CultureInfo.InvariantCulture, out DateTimeOffset end)
@@ -56,7 +56,7 @@ internal static class ContainerExitStatus
     }
 
     /// <summary>
-    /// True if the container was removed or is being removed. During a forced removal, the engine kills the container and still shows it
+    /// Returns whether the container has been or is being removed. During a forced removal, the engine still reports the killed container,
     /// with a special status.
     /// </summary>
     public static bool IsRemoved(ContainerInspectResponse? container) =>
@@ -70,7 +70,7 @@ internal static class ContainerExitStatus
         }
     }
 
-    /// <param name="container">The state of the ended container. Null if it was removed.</param>
+    /// <param name="container">The state of the exited container, or null if it was removed.</param>
     /// <param name="name">The name of the container.</param>
     /// <param name="outOfMemory">True if the engine reported that the container exceeded its memory limit.</param>
     /// <param name="isStopped">True if this node has stopped or killed the container.</param>
@@ -84,7 +84,7 @@ internal static class ContainerExitStatus
             return;
         }
 
-        // A container that ended before its removal keeps its own exit code.
+        // A container that exited before it was removed keeps its exit code.
         if (code == Killed && IsRemoved(container))
         {
             throw Removed(name);
@@ -114,7 +114,7 @@ internal static class ContainerExitStatus
         };
     }
 
-    // The kernel uses the same signal if memory is missing, and a busy engine may not notice the reason.
+    // The OOM killer also uses SIGKILL, and a busy engine may miss the OOM event.
     private static string LimitText(ContainerInspectResponse container) =>
         container.HostConfig is { Memory: > 0 } host
             ? string.Create(CultureInfo.InvariantCulture, $", or because it exceeded its memory limit of {host.Memory} bytes")

@@ -9,14 +9,14 @@ using NetworkAttachment = Swarm.Api.Objects.NetworkAttachment;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>Converts the networks of a task to requests for the engine. Pure functions.</summary>
+/// <summary>Pure functions that convert a task's networks to engine requests.</summary>
 internal static class ContainerNetworks
 {
-    // Engines ignore further servers. The others remain for the servers of the specification.
+    // The engine uses only the first few DNS servers, so leave room for those in the spec.
     private const int MaxDnsServers = 2;
 
-    /// <summary>Gets the networks that the container of a task joins, in this order.</summary>
-    /// <param name="cluster">The networks of the cluster, with their names in the engine.</param>
+    /// <summary>Gets the networks that a task's container joins, in join order.</summary>
+    /// <param name="cluster">The cluster networks, with their names in the engine.</param>
     public static IReadOnlyList<ContainerJoin> Of(ClusterTask task, IReadOnlyList<ContainerNetwork> cluster) =>
         [
             .. cluster.Select(network => new ContainerJoin(network.Name, Endpoint(task, network))),
@@ -25,7 +25,7 @@ internal static class ContainerNetworks
                 .Select(static a => new ContainerJoin(a.Network.Spec.Annotations.Name, Endpoint: null)),
         ];
 
-    /// <summary>Adds the first network and the DNS servers to the request for a new container.</summary>
+    /// <summary>Adds the first network and the DNS servers to a container creation request.</summary>
     public static void Put(IReadOnlyList<ContainerJoin> joins, IReadOnlyList<ContainerNetwork> cluster, CreateContainerParameters create)
     {
         if (joins.Count == 0)
@@ -42,7 +42,7 @@ internal static class ContainerNetworks
             };
         }
 
-        // The servers of the cluster come first, because other servers respond that the names of services do not exist.
+        // Cluster DNS servers go first, because other servers would answer NXDOMAIN for service names.
         List<string> servers =
         [
             .. cluster
@@ -70,7 +70,7 @@ internal static class ContainerNetworks
         {
             DriverOpts = options.Count > 0 ? options : null,
 
-            // The engine resolves aliases only for its own containers. So the DNS servers of the cluster resolve the names in its other networks.
+            // The engine resolves aliases only for local containers, so networks that span nodes rely on cluster DNS instead.
             Aliases = network.Definition is null ? null : [.. GetNames(task, attachment)],
             IPAMConfig = new EndpointIPAMConfig
             {
@@ -92,5 +92,5 @@ internal static class ContainerNetworks
 
 /// <summary>A network that a container joins.</summary>
 /// <param name="Network">The name of the network in the engine.</param>
-/// <param name="Endpoint">The settings of the container in the network. Null for the predefined networks, which have none.</param>
+/// <param name="Endpoint">The container's endpoint settings, or null for a predefined network.</param>
 internal sealed record ContainerJoin(string Network, EndpointSettings? Endpoint);

@@ -7,15 +7,16 @@ using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>The request to the engine that runs one task.</summary>
+/// <summary>Describes the container to create for a task.</summary>
 /// <param name="Name">The name of the container: SERVICE.SLOT.TASKID.</param>
-/// <param name="Create">The parameters for the creation. This object belongs to the plan.</param>
-/// <param name="Image">The complete image reference.</param>
-/// <param name="HasHealthcheck">True if the specification contains a health check. A health check of the image is visible only after the
-/// container was created.</param>
-/// <param name="StopGrace">The grace period of the container.</param>
-/// <param name="RegistryAuth">The credentials for the registry, in the format of Docker clients. Null for none.</param>
-/// <param name="Files">The secrets and configs. These files must exist before the container starts.</param>
+/// <param name="Create">The creation parameters, owned by this plan.</param>
+/// <param name="Image">The fully qualified image reference.</param>
+/// <param name="HasHealthcheck">
+/// True if the spec defines a health check. One defined by the image is not visible until the container is created.
+/// </param>
+/// <param name="StopGrace">The container's stop grace period.</param>
+/// <param name="RegistryAuth">The registry credentials in Docker client format, or null.</param>
+/// <param name="Files">The secret and config files, which must exist before the container starts.</param>
 internal sealed record ContainerPlan(
     string Name,
     CreateContainerParameters Create,
@@ -26,12 +27,13 @@ internal sealed record ContainerPlan(
     IReadOnlyList<DependencyFile> Files
 );
 
-/// <summary>The input of a plan, except the task.</summary>
-/// <param name="NodeId">The id of the node that creates the container.</param>
+/// <summary>The node-specific inputs to a container plan.</summary>
+/// <param name="NodeId">The ID of the node that creates the container.</param>
 /// <param name="EngineApiVersion">The API version for calls to the engine.</param>
-/// <param name="SecretsDirectory">The host directory for the secrets and configs of all tasks. Null if the engine cannot see the
-/// files of this machine.</param>
-/// <param name="Dependencies">The secrets and configs of this node.</param>
+/// <param name="SecretsDirectory">
+/// The host directory for task secrets and configs, or null if the engine cannot access this machine's files.
+/// </param>
+/// <param name="Dependencies">The secrets and configs available on this node.</param>
 internal sealed record ContainerPlanContext(
     string NodeId,
     Version EngineApiVersion,
@@ -39,12 +41,14 @@ internal sealed record ContainerPlanContext(
     ITaskDependencies Dependencies
 )
 {
-    /// <summary>The host name and platform for templates. Null if unknown.</summary>
+    /// <summary>Gets the host name and platform for templates, or null if unknown.</summary>
     public NodeDescription? Node { get; init; }
 
-    /// <summary>The driver with which the node connects containers. Empty for none.</summary>
+    /// <summary>Gets the node's network driver, or an empty string if it has none.</summary>
     public string Driver { get; init; } = "";
 
-    /// <summary>Checks whether the path of a cluster volume is a device, and not a directory. Default: no path is a device.</summary>
+    /// <summary>
+    /// Gets a predicate that tests whether a cluster volume's path is a device rather than a directory. The default always returns false.
+    /// </summary>
     public Func<string, bool> IsDevice { get; init; } = static _ => false;
 }

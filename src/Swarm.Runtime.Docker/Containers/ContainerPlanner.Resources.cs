@@ -25,8 +25,8 @@ internal static partial class ContainerPlanner
             PutLimits(resources, limits, engine, host);
         }
 
-        // Reservations affect only the scheduler, as in Docker. The engine would give a task with a small reservation less than a task without
-        // one.
+        // As in Docker, reservations affect only scheduling. Passing them to the engine would give a task with a small reservation fewer
+        // resources than a task with none.
         host.MemorySwappiness = resources.MemorySwappiness;
     }
 
@@ -36,7 +36,7 @@ internal static partial class ContainerPlanner
         {
             host.Memory = limits.MemoryBytes;
 
-            // The engine uses the sum of memory and swap.
+            // The engine expects the total of memory and swap.
             host.MemorySwap = resources.SwapBytes switch
             {
                 null => 0,

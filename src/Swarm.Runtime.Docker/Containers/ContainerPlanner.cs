@@ -16,15 +16,15 @@ using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>Converts a task to a request for the engine. Pure function: the same task and context give the same plan.</summary>
+/// <summary>Converts a task to an engine request. The same task and context always produce the same plan.</summary>
 internal static partial class ContainerPlanner
 {
     private static readonly TimeSpan DefaultStopGrace = TimeSpan.FromSeconds(10);
 
-    // Since this API version, requests can contain mounts and CPU limits in billionths. Older versions use other fields.
+    // The API version that introduced the Mounts and NanoCPUs fields. Older versions need other fields.
     private static readonly Version Mounts = new(1, 25);
 
-    /// <summary>Creates the plan for the container of a task.</summary>
+    /// <summary>Creates the plan for a task's container.</summary>
     /// <exception cref="TaskControllerException">Fatal: the specification is invalid, or this engine does not support it. Temporary: a
     /// secret or config has not arrived yet.</exception>
     public static ContainerPlan Plan(ClusterTask task, ContainerPlanContext context)
@@ -81,11 +81,11 @@ internal static partial class ContainerPlanner
         );
     }
 
-    /// <summary>Gets the grace period of a container. Null if the specification contains none.</summary>
+    /// <summary>Gets a container's stop grace period, or null if the spec does not set one.</summary>
     public static TimeSpan? StopGrace(ContainerSpec? spec) =>
         spec?.StopGracePeriod is { } grace ? Duration(grace, "the stop grace period") : null;
 
-    // The engine uses this value if somebody stops the container without this executor, or if the node no longer knows the task.
+    // The engine uses this timeout when the container is stopped externally, or when the node no longer tracks the task.
     private static TimeSpan? StopTimeout(ContainerSpec spec) =>
         StopGrace(spec) is { } grace
             ? TimeSpan.FromSeconds(Math.Ceiling(Math.Min(grace.TotalSeconds, DockerServices.MaxGrace.TotalSeconds)))
@@ -117,7 +117,7 @@ internal static partial class ContainerPlanner
             SecurityOpt = OrNull(SecurityOptions.Of(spec, context.Dependencies)),
         };
 
-        // Without a name, the options apply to the default driver of the engine.
+        // If the name is empty, the options apply to the engine's default log driver.
         if ((task.LogDriver ?? task.Spec.LogDriver) is { } driver)
         {
             host.LogConfig = new LogConfig

@@ -8,19 +8,19 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Docker.Containers;
 
 /// <summary>
-/// Gives a container the devices that the task reserved. The name of a generic resource describes the device:
+/// Gives a container access to the devices that its task reserved. The generic resource name identifies the device:
 /// <list type="bullet">
-/// <item><c>/dev/fuse</c>: a device file, or a directory with device files. Several paths are separated by <c>+</c>.</item>
-/// <item><c>vendor.com/class=name</c>: a device of the Container Device Interface (CDI).</item>
-/// <item><c>GPU-…</c> or <c>MIG-…</c> with a UUID: a GPU of NVIDIA.</item>
+/// <item><c>/dev/fuse</c>: a device file or a directory of device files. Separate multiple paths with <c>+</c>.</item>
+/// <item><c>vendor.com/class=name</c>: a Container Device Interface (CDI) device.</item>
+/// <item><c>GPU-…</c> or <c>MIG-…</c> with a UUID: an NVIDIA GPU.</item>
 /// </list>
-/// Other names are only values in environment variables.
+/// Other names are only exposed as environment variables.
 /// </summary>
 internal static partial class DevicePlanner
 {
     private const char PathSeparator = '+';
 
-    /// <summary>Adds the devices of a task to the request for its container.</summary>
+    /// <summary>Adds a task's devices to its container's host configuration.</summary>
     public static void Put(ClusterTask task, IEnumerable<DeviceMapping> volumes, HostConfig host)
     {
         string[] names = [.. ReservedResources.GetNames(task).Distinct(StringComparer.Ordinal)];

@@ -70,7 +70,7 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
             );
         }
 
-        // By default, the engine allows as much swap again as memory.
+        // By default, the engine also allows swap equal to the memory limit.
         if (TaskSettings.IsStandalone(task) && task.Spec.Resources is { Limits.MemoryBytes: > 0, SwapBytes: null })
         {
             host.MemorySwap = host.Memory;

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>
-/// Converts file modes of the Go language. The permission bits are the same as in Unix. Setuid, setgid and sticky are bits 23, 22 and 20.
-/// </summary>
+/// <summary>Converts Go file modes, which use the Unix permission bits but store setuid, setgid and sticky in bits 23, 22 and 20.</summary>
 internal static class GoFileMode
 {
     private const uint Permissions = 0x1ff;
@@ -11,7 +9,7 @@ internal static class GoFileMode
     private const int SetGroup = 22;
     private const int Sticky = 20;
 
-    /// <summary>Converts a mode to Unix. Ignores bits that are not permissions.</summary>
+    /// <summary>Converts a Go file mode to a Unix mode, ignoring non-permission bits.</summary>
     public static UnixFileMode ToUnix(uint mode) =>
         (UnixFileMode)(mode & Permissions)
         | ((mode >> SetUser & 1) != 0 ? UnixFileMode.SetUser : 0)

@@ -3,7 +3,9 @@ using Docker.DotNet.Models;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>Limits the log of a container, if nobody else does. Otherwise the driver <c>json-file</c> fills the disk. Thread-safe.</summary>
+/// <summary>
+/// Caps a container's log size when no limit is configured, so that the <c>json-file</c> driver cannot fill the disk. Thread-safe.
+/// </summary>
 #pragma warning disable CA1001 // The semaphore never creates a wait handle.
 internal sealed class LogLimit
 #pragma warning restore CA1001
@@ -14,13 +16,13 @@ internal sealed class LogLimit
     private readonly SemaphoreSlim _reading = new(1);
     private volatile LogConfig? _ofEngine;
 
-    /// <summary>Gets or sets the default driver of the engine. Empty while it is unknown.</summary>
+    /// <summary>Gets or sets the engine's default log driver, or an empty string if not yet known.</summary>
     public string DefaultDriver { get; set; } = "";
 
-    /// <summary>The engine may have started again, with other settings.</summary>
+    /// <summary>Clears the cached defaults, since the engine may have restarted with different settings.</summary>
     public void OnConnected() => _ofEngine = null;
 
-    /// <summary>Adds the limit to a container whose image exists. It is the same as that of Docker's driver <c>local</c>.</summary>
+    /// <summary>Applies the same size limit as Docker's <c>local</c> driver. The container's image must already be present.</summary>
     public async Task AddAsync(CreateContainerParameters container, string nodeId, DockerServices services, CancellationToken stop)
     {
         HostConfig host = container.HostConfig!;
@@ -47,7 +49,7 @@ internal sealed class LogLimit
 
     private static bool HasLimit(LogConfig? config) => config?.Config?.ContainsKey(MaxSize) == true;
 
-    // No call returns the default options of an engine. Only a container shows them, also if it never starts.
+    // The API does not expose the engine's default log options, so read them from a probe container that is never started.
     private async Task<LogConfig> GetDefaultsAsync(string image, string nodeId, DockerServices services, CancellationToken stop)
     {
         await _reading.WaitAsync(stop);

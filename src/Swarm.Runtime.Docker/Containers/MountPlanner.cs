@@ -14,7 +14,7 @@ using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>Validates the mounts of a specification and converts them for the engine.</summary>
+/// <summary>Validates a spec's mounts and converts them to the engine's format.</summary>
 internal static class MountPlanner
 {
     /// <summary>Validates and converts a mount for engines with API 1.25 or later.</summary>
@@ -42,9 +42,7 @@ internal static class MountPlanner
         };
     }
 
-    /// <summary>
-    /// Adds mounts for engines before API 1.25. They use the format SOURCE:TARGET:OPTIONS, and a separate field for memory.
-    /// </summary>
+    /// <summary>Adds mounts in the format used before API 1.25: SOURCE:TARGET:OPTIONS, with a separate field for tmpfs.</summary>
     public static void PutAsBinds(IEnumerable<EngineMount> mounts, CreateContainerParameters create)
     {
         foreach (EngineMount mount in mounts)
@@ -106,7 +104,7 @@ internal static class MountPlanner
 
     private static string? WrongOptions(Api.Mount mount)
     {
-        // Docker Engines ignore other wrong options.
+        // The Docker Engine ignores other mismatched options.
         bool bind = mount.Type != MountType.Bind && mount.BindOptions is { } b && !b.Equals(new Api.Mount.Types.BindOptions());
         bool volume = mount.Type == MountType.Bind && mount.VolumeOptions is { } v && !v.Equals(new Api.Mount.Types.VolumeOptions());
         string? options;
@@ -158,7 +156,7 @@ internal static class MountPlanner
         return result;
     }
 
-    /// <summary>Gets whether a file system in memory has options. Docker's managers store the text "null" if there are none.</summary>
+    /// <summary>Returns whether a tmpfs mount has options. Docker managers store the string "null" when there are none.</summary>
     public static bool HasOptions(Api.Mount.Types.TmpfsOptions options) => options.Options is not ("" or "null");
 
     private static EngineTmpfsOptions Tmpfs(Api.Mount.Types.TmpfsOptions options) =>

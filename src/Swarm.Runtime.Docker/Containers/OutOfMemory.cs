@@ -7,16 +7,16 @@ using Docker.DotNet.Models;
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>
-/// Detects whether a container was killed because it exceeded its memory limit. The engine sets the flag in the container state only if it
-/// receives this information before the end of the container. The event "oom" always arrives, but sometimes after the end.
+/// Detects whether a container was OOM-killed. The engine sets <c>OOMKilled</c> only if it is notified before the container exits. The
+/// "oom" event is reliable, but may arrive after the exit.
 /// </summary>
 internal static class OutOfMemory
 {
     private static readonly TimeSpan MaxEventDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Checks the state of the container. If the state is not conclusive, searches for the event. Waits at most 2 s by the clock of the
-    /// engine.
+    /// Checks the container state, falling back to the event stream if it is inconclusive. Waits at most 2 seconds, as measured by the
+    /// engine's clock.
     /// </summary>
     public static async Task<bool> EndedAsync(EngineSession session, ContainerInspectResponse container, CancellationToken stop)
     {
@@ -36,7 +36,9 @@ internal static class OutOfMemory
         return await HappenedAsync(session, container.ID, started, finished, stop);
     }
 
-    /// <summary>Checks whether the kernel killed any of a container's processes in a period. Waits for a late event.</summary>
+    /// <summary>
+    /// Checks whether any of a container's processes was OOM-killed in the given period, waiting briefly in case the event is late.
+    /// </summary>
     public static async Task<bool> HappenedAsync(
         EngineSession session,
         string containerId,
@@ -61,7 +63,7 @@ internal static class OutOfMemory
         }
         catch (Exception e) when (e is DockerApiException or JsonException || EngineAccess.IsUnreachable(e))
         {
-            // The exit code is known and is reported without this reason.
+            // The exit code can still be reported without the cause.
             return false;
         }
     }

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>Converts the privileges of a container to security options of the engine.</summary>
+/// <summary>Converts a container's privileges to engine security options.</summary>
 internal static class SecurityOptions
 {
     /// <exception cref="TaskControllerException">A mode is unknown, or a config has not arrived yet.</exception>
@@ -22,7 +22,7 @@ internal static class SecurityOptions
                 options.Add("credentialspec=registry://" + privileges.CredentialSpec.Registry);
                 break;
             case Privileges.Types.CredentialSpec.SourceOneofCase.Config:
-                // The engine knows only the configs of its own swarm mode. So the request contains the text of the config.
+                // The engine can only resolve configs from its built-in swarm mode, so pass the content inline.
                 string id = privileges.CredentialSpec.Config;
                 Config config = dependencies.GetConfig(id)
                     ?? throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"this node has not yet received config {id}");

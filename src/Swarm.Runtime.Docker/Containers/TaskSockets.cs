@@ -9,20 +9,20 @@ using MountType = Swarm.Api.Mount.Types.Type;
 namespace Swarm.Runtime.Docker.Containers;
 
 /// <summary>
-/// Gives tasks Docker's API of this node instead of the socket of the engine. Tools for Docker's Swarm mode mount the socket of the engine,
-/// and expect the cluster there. The connection works again after the node restarts.
+/// Redirects mounts of the engine socket to this node's Docker API, because Swarm mode tools mount that socket and expect to reach the
+/// cluster. The mount survives a node restart.
 /// </summary>
-/// <param name="engine">The address of the engine.</param>
-/// <param name="api">The path of the socket with the API of this node. Null if the node has no such API.</param>
+/// <param name="engine">The engine's address.</param>
+/// <param name="api">The path to this node's Docker API socket, or null if it has none.</param>
 internal sealed class TaskSockets(Uri engine, string? api)
 {
     /// <summary>Gets whether a task mounts the socket.</summary>
     public bool IsNeeded(ClusterTask task) =>
         task.Spec?.Container?.Mounts.Any(m => m.Type == MountType.Bind && IsReplaced(m.Source)) == true;
 
-    /// <summary>Replaces the mounts of the socket by a copy for this task, and creates the copy.</summary>
+    /// <summary>Creates a per-task copy of the API socket and points the socket mounts at it.</summary>
     /// <exception cref="IOException">The copy cannot be created.</exception>
-    /// <exception cref="TaskControllerException">The program has not created the socket yet, for example after a restart of the machine.</exception>
+    /// <exception cref="TaskControllerException">The application has not created the socket yet, for example after a reboot.</exception>
     public void Put(CreateContainerParameters create, string taskId)
     {
         Mount[] mounts = [.. create.HostConfig.Mounts?.Where(m => m.Type == "bind" && IsReplaced(m.Source)) ?? []];
@@ -50,7 +50,7 @@ internal sealed class TaskSockets(Uri engine, string? api)
         }
     }
 
-    /// <summary>Deletes the copy for a task. Does nothing if there is none.</summary>
+    /// <summary>Deletes a task's socket copy, if any.</summary>
     public void Delete(string taskId)
     {
         if (api is not null && OperatingSystem.IsLinux())
@@ -59,7 +59,7 @@ internal sealed class TaskSockets(Uri engine, string? api)
         }
     }
 
-    /// <summary>Deletes the copies for old tasks.</summary>
+    /// <summary>Deletes the socket copies of unknown tasks.</summary>
     public void DeleteUnknown(Func<string, bool> isKnown)
     {
         if (api is null || !OperatingSystem.IsLinux())
@@ -73,9 +73,9 @@ internal sealed class TaskSockets(Uri engine, string? api)
         }
     }
 
-    // A task with the engine's socket controls the machine, so the API gives it no other rights. This is only true if both sockets have the
-    // same owner: an engine can also belong to a user without these rights. The second path of the engine's socket, /run/docker.sock, is not
-    // replaced.
+    // A task with the engine socket already controls the machine, so the API grants it no extra privileges. That holds only if both sockets
+    // have the same owner, since the engine may run as an unprivileged user. The socket's alternate path, /run/docker.sock, is not
+    // redirected.
     private bool IsReplaced(string source)
     {
         if (api is null || engine.Scheme != "unix")

@@ -8,13 +8,13 @@ namespace Swarm.Runtime.Docker.Containers;
 
 /// <summary>A feature that not all engines support.</summary>
 /// <param name="Feature">The name of the feature for error messages.</param>
-/// <param name="Since">The first API version with this feature. Older engines ignore it without an error.</param>
+/// <param name="Since">The API version that introduced the feature. Older engines silently ignore it.</param>
 /// <param name="IsUsed">Checks whether a task uses the feature.</param>
 internal sealed record VersionGate(string Feature, Version Since, Func<ClusterTask, bool> IsUsed);
 
 /// <summary>
-/// The features that older engines do not support, from the change log of the Engine API. Features with another form for older engines are
-/// not in this list. See <see cref="MountPlanner.PutAsBinds"/> and the CPU limit.
+/// Lists the features that older engines lack, based on the Engine API changelog. Features with a fallback, such as the CPU limit and
+/// mounts (<see cref="MountPlanner.PutAsBinds"/>), are omitted.
 /// </summary>
 internal static class VersionGates
 {
@@ -46,8 +46,8 @@ internal static class VersionGates
         ),
     ];
 
-    /// <summary>Checks that the engine supports all features of a task.</summary>
-    /// <exception cref="TaskControllerException">Fatal: a feature is missing. The message contains the required version.</exception>
+    /// <summary>Verifies that the engine supports every feature that a task uses.</summary>
+    /// <exception cref="TaskControllerException">Fatal: a feature is unsupported. The message names the required version.</exception>
     public static void Check(ClusterTask task, Version engine)
     {
         if (engine < EngineAccess.Oldest)

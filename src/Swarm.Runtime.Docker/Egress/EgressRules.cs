@@ -12,7 +12,9 @@ namespace Swarm.Runtime.Docker.Egress;
 /// </remarks>
 /// <param name="Prefix">See <see cref="EgressLink.GetPrefix"/>.</param>
 /// <param name="Links">The node's links. If there are none, its rules are removed.</param>
-/// <param name="Blocked">The ranges of nodes and other containers. Null if unknown, which keeps the installed ones.</param>
+/// <param name="Blocked">
+/// The address ranges of nodes and other containers, or null if unknown, in which case the installed ranges are kept.
+/// </param>
 /// <param name="Resolvers">The host's DNS servers.</param>
 internal sealed record EgressRules(
     string Prefix,

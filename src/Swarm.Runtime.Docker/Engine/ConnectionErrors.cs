@@ -4,9 +4,7 @@ using System.Text.Json;
 
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>
-/// Explains why an engine cannot be reached, and what to do. The errors of the operating system mention only sockets, not engines.
-/// </summary>
+/// <summary>Turns low-level socket errors into messages that explain why the engine is unreachable and what to do.</summary>
 internal static class ConnectionErrors
 {
     private const string OtherAddress =

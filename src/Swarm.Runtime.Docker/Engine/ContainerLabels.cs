@@ -5,25 +5,25 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>The labels that identify the task of a container and the node that created it.</summary>
+/// <summary>The labels that identify a container's task and the node that created it.</summary>
 internal static class ContainerLabels
 {
     /// <summary>
-    /// The id of the node that created the container. Only this project uses this label. Containers without it, or with the id of another
-    /// node, are never changed. The exception is another id that this node had before: see <see cref="Driver"/>.
+    /// The ID of the node that created the container. This label is specific to this project. A node only modifies containers labeled with
+    /// its current ID or a former one (see <see cref="Driver"/>).
     /// </summary>
     public const string Owner = "swarm.owner.node.id";
 
     /// <summary>
-    /// The driver with which the node connects containers. A node gets another id when it joins a cluster again, but keeps its driver. So
-    /// this label shows that an old container belongs to the node.
+    /// The node's network driver. Unlike the node ID, it stays the same when the node rejoins a cluster, so it identifies the node's
+    /// leftover containers.
     /// </summary>
     public const string Driver = "swarm.owner.driver";
 
-    /// <summary>The id of the boot in which the container was created. Only for an engine on the machine of the node.</summary>
+    /// <summary>The host's boot ID when the container was created. Set only for a local engine.</summary>
     public const string Boot = "swarm.owner.boot";
 
-    /// <summary>The paths of the unnamed volumes whose files nobody needs, one in each line. A star means all.</summary>
+    /// <summary>The paths of anonymous volumes whose contents can be discarded, one per line, or <c>*</c> for all.</summary>
     public const string TemporaryVolumes = "swarm.owner.temporary-volumes";
 
     public const string Task = "com.docker.swarm.task";
@@ -33,7 +33,7 @@ internal static class ContainerLabels
     public const string ServiceId = "com.docker.swarm.service.id";
     public const string ServiceName = "com.docker.swarm.service.name";
 
-    /// <summary>Combines the labels of the specification, the task and the system. Later ones override earlier ones.</summary>
+    /// <summary>Merges spec, task and system labels, in increasing order of precedence.</summary>
     public static SortedDictionary<string, string> Of(ClusterTask task, ContainerSpec spec, string ownerNodeId, string driver)
     {
         var labels = new SortedDictionary<string, string>(StringComparer.Ordinal);

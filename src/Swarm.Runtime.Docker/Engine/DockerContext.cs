@@ -5,16 +5,16 @@ using System.Text.Json;
 
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>A context of the <c>docker</c> command. Docker Desktop, Colima and rootless engines publish their address as a context.</summary>
+/// <summary>A Docker CLI context, which is how Docker Desktop, Colima and rootless engines publish their address.</summary>
 /// <param name="Name">The name of the context.</param>
 /// <param name="Host">The address of its engine.</param>
-/// <param name="Certificates">The directory of its TLS files. Null if it has none.</param>
+/// <param name="Certificates">The directory containing its TLS files, or null if it has none.</param>
 internal sealed record DockerContext(string Name, string Host, string? Certificates)
 {
     /// <summary>Reads the context that DOCKER_CONTEXT or <c>config.json</c> selects.</summary>
     /// <param name="variable">Reads an environment variable.</param>
-    /// <returns>The context. Null for the default context.</returns>
-    /// <exception cref="ArgumentException">The context does not exist, or a file is damaged.</exception>
+    /// <returns>The context, or null if the default context is selected.</returns>
+    /// <exception cref="ArgumentException">The context does not exist, or a file is corrupt.</exception>
     public static DockerContext? FindCurrent(Func<string, string?> variable)
     {
         string home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);

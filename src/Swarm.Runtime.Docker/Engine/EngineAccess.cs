@@ -13,9 +13,9 @@ using Version = System.Version;
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>
-/// The connection to one engine. Selects an API version that both sides support, and limits the time of each call. If the engine is not
-/// reachable, calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be repeated. If the engine rejects a call, it fails with
-/// <see cref="DockerApiException"/>. Thread-safe.
+/// Manages the connection to an engine, including API version negotiation and call timeouts. Calls fail with a retryable
+/// <see cref="SwarmErrorCode.Unavailable"/> error if the engine is unreachable, or with <see cref="DockerApiException"/> if it rejects
+/// them. Thread-safe.
 /// </summary>
 internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider time) : IDisposable
 {
@@ -66,9 +66,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             : chosen;
     }
 
-    /// <summary>
-    /// Connects to the engine, or returns the existing connection. All callers that wait during a connection attempt share this attempt.
-    /// </summary>
+    /// <summary>Connects to the engine, or returns the existing connection. Concurrent callers share one attempt.</summary>
     public Task<EngineSession> ConnectAsync(CancellationToken cancellationToken)
     {
         Task<EngineSession> attempt;
@@ -85,7 +83,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         return attempt.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Marks the connection as lost. The next call checks the version again, because the engine may have been updated.</summary>
+    /// <summary>Marks the connection as lost. The next call renegotiates the API version, in case the engine was upgraded.</summary>
     public void Invalidate()
     {
         lock (_lock)
@@ -115,7 +113,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             extra
         );
 
-    /// <summary>Makes a call for an object that may not exist. Then it returns the default value.</summary>
+    /// <summary>Calls the engine, returning the default value if the target object does not exist.</summary>
     public async Task<T?> CallIfExistsAsync<T>(
         Func<DockerClient, CancellationToken, Task<T>> call,
         CancellationToken cancellationToken,
@@ -132,7 +130,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         }
     }
 
-    /// <summary>Lists containers, also those that do not run. Without filters, it lists all.</summary>
+    /// <summary>Lists the containers that match the optional filters, including stopped ones.</summary>
     public Task<IList<ContainerListResponse>> ListContainersAsync(
         IDictionary<string, IDictionary<string, bool>>? filters,
         CancellationToken cancellationToken
@@ -142,7 +140,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             cancellationToken
         );
 
-    /// <summary>Creates the filters of a request. A filter without values is omitted.</summary>
+    /// <summary>Builds request filters, omitting any that have no values.</summary>
     public static Dictionary<string, IDictionary<string, bool>> Filters(
         params (string Name, IReadOnlyCollection<string> Values)[] filters
     ) =>
@@ -153,22 +151,22 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                 static IDictionary<string, bool> (f) => f.Values.ToDictionary(static v => v, static _ => true)
             );
 
-    /// <summary>Formats a time for a request: the seconds since 1970, with nine decimal places.</summary>
+    /// <summary>Formats a timestamp as Unix seconds with nine decimal places.</summary>
     public static string FormatTime(DateTimeOffset time) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $"{time.ToUnixTimeSeconds()}.{time.UtcTicks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick:D9}"
         );
 
-    /// <summary>Opens a connection for one request. If the engine uses TLS, the connection is encrypted, and the request is plain HTTP.</summary>
+    /// <summary>Opens a connection for a single HTTP request. The returned stream handles TLS if the engine uses it.</summary>
     public Task<Stream> OpenConnectionAsync(CancellationToken cancellationToken) =>
         new DockerEngineConnector(_address).ConnectAsync(cancellationToken);
 
-    /// <summary>Gets the address of a request on a connection from <see cref="OpenConnectionAsync"/>.</summary>
+    /// <summary>Gets the URI for a request sent over a connection from <see cref="OpenConnectionAsync"/>.</summary>
     public Uri GetPlainUri(string path) =>
         new UriBuilder("http", _address.Http.Host, _address.Http.Port, $"{_address.Http.AbsolutePath.TrimEnd('/')}/{path}").Uri;
 
-    /// <summary>Gets the error message from the response of an engine.</summary>
+    /// <summary>Extracts the error message from an engine response.</summary>
     public static string GetMessage(DockerApiException e)
     {
         try
@@ -203,7 +201,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             AggregateException several => several.InnerExceptions.All(IsUnreachable),
             DockerApiException { StatusCode: HttpStatusCode.ServiceUnavailable } => true,
 
-            // During its shutdown, an engine loses its connection to containerd before it closes its own socket.
+            // While shutting down, the engine loses its containerd connection before it closes its API socket.
             DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => EngineTexts.IsContainerdUnreachable(
                 GetMessage(api)
             ),
@@ -266,7 +264,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         }
         catch (DockerApiException e)
         {
-            // The request for the version failed. So no other call can succeed.
+            // No other call can succeed if the version request fails.
             string text = GetMessage(e);
             throw CreateUnreachableError(
                 EngineTexts.IsTlsRequired(text)
@@ -316,7 +314,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 /// <summary>A client and its API version.</summary>
 internal sealed record EngineSession(DockerClient Client, Version Version)
 {
-    /// <summary>Gets whether the engine is Docker Desktop. It runs in a virtual machine, also on Linux.</summary>
+    /// <summary>Gets whether the engine is Docker Desktop, which runs in a virtual machine even on Linux.</summary>
     public bool IsDesktop { get; init; }
 
     /// <summary>Gets the PEM certificates that the client was built with, so that a reconnect can detect a renewal.</summary>

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>The address of an engine and its TLS settings. Interprets the endpoint and the environment like Docker's own client.</summary>
+/// <summary>An engine's address and TLS settings, resolved the same way as in the Docker CLI.</summary>
 /// <param name="Http">The address for HTTP requests.</param>
-/// <param name="SocketPath">The path of the unix socket. Null for TCP and for named pipes.</param>
-/// <param name="Certificates">The directory of ca.pem, cert.pem and key.pem. Null if TLS is not used.</param>
-/// <param name="IsCertificatesGiven">True if the user has set this directory. Then the directory must exist.</param>
+/// <param name="SocketPath">The Unix socket path, or null for TCP and named pipes.</param>
+/// <param name="Certificates">The directory containing ca.pem, cert.pem and key.pem, or null if TLS is not used.</param>
+/// <param name="IsCertificatesGiven">True if the user specified the directory, in which case it must exist.</param>
 internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certificates, bool IsCertificatesGiven)
 {
     public const string HostVariable = "DOCKER_HOST";
@@ -17,16 +17,18 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
 
     private const string LocalPipe = "npipe:////./pipe/docker_engine";
 
-    /// <summary>Gets the address in the form of DOCKER_HOST.</summary>
+    /// <summary>Gets the address in DOCKER_HOST format.</summary>
     public required Uri Endpoint { get; init; }
 
-    /// <summary>Gets the machine and the name of the named pipe. Null for sockets.</summary>
+    /// <summary>Gets the named pipe's server and name, or null for a socket.</summary>
     public (string Server, string Name)? Pipe => Endpoint.Scheme == "npipe" ? ParsePipe(Endpoint) : null;
 
     /// <summary>Gets whether the connection uses TCP.</summary>
     public bool IsTcp => Endpoint.Scheme is not ("unix" or "npipe");
 
-    /// <summary>Finds the engine. The order is: the options, DOCKER_HOST, the current context, and the default of the system.</summary>
+    /// <summary>
+    /// Resolves the engine address from the options, DOCKER_HOST, the current context or the platform default, in that order.
+    /// </summary>
     /// <param name="variable">Reads an environment variable.</param>
     /// <exception cref="ArgumentException">DOCKER_HOST or the context is not valid.</exception>
     public static EngineAddress Find(DockerExecutorOptions options, Func<string, string?> variable)
@@ -43,7 +45,7 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
 
         if (DockerContext.FindCurrent(variable) is { } context)
         {
-            // The variables for TLS do not apply to a context.
+            // The TLS environment variables do not apply to contexts.
             Uri endpoint = Parse(context.Host, $"The address of the Docker context '{context.Name}'");
             return Of(endpoint, options.CertificateDirectory ?? context.Certificates, static _ => null);
         }
@@ -61,7 +63,7 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
         };
 
     /// <param name="endpoint">The endpoint from the options or DOCKER_HOST.</param>
-    /// <param name="certificates">The certificate directory from the options. Null if it is not set.</param>
+    /// <param name="certificates">The certificate directory from the options, or null if not set.</param>
     /// <param name="variable">Reads an environment variable.</param>
     public static EngineAddress Of(Uri endpoint, string? certificates, Func<string, string?> variable)
     {
@@ -113,7 +115,8 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
             ? uri
             : throw new ArgumentException($"{source} '{host}' must be {DockerExecutorOptions.Endpoints}.");
 
-    // Docker writes npipe:////./pipe/NAME, and other programs npipe://./pipe/NAME. Uri removes the dot from the first form.
+    // Docker uses npipe:////./pipe/NAME, while other tools use npipe://./pipe/NAME. Parse the original string, because Uri drops the dot
+    // from the first form.
     private static (string Server, string Name)? ParsePipe(Uri endpoint) =>
         endpoint.OriginalString.Split(['/', '\\'], StringSplitOptions.RemoveEmptyEntries)
             is [_, var server, "pipe", .. { Length: > 0 } name]

@@ -13,12 +13,12 @@ using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>Converts the information of an engine to a node description.</summary>
+/// <summary>Converts an engine's system information to a node description.</summary>
 internal static class EngineDescriptions
 {
     private const long NanoPerCpu = 1_000_000_000;
 
-    /// <summary>Gets a new description of an engine that has not described itself yet.</summary>
+    /// <summary>Gets a new placeholder description, for use until the engine reports its system information.</summary>
     public static NodeDescription Unknown =>
         new() { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } } };
 
@@ -51,8 +51,8 @@ internal static class EngineDescriptions
 
         Add("Volume", info.Plugins?.Volume);
 
-        // An engine lists the driver "overlay", but it can create such networks only as a member of Docker's own swarm. If the node has
-        // networks, it reports the driver itself.
+        // The engine lists the overlay driver, but can use it only in Docker's built-in swarm mode. A node with networking enabled
+        // advertises that driver separately.
         Add(
             NetworkDrivers.PluginType,
             info.Plugins?.Network?.Where(static name =>
@@ -80,7 +80,7 @@ internal static class EngineDescriptions
             );
     }
 
-    // The engine's option node-generic-resources defines named resources, or a number of equal resources.
+    // The engine's node-generic-resources option defines either named or discrete (counted) resources.
     private static GenericResource? Of(global::Docker.DotNet.Models.GenericResource resource) =>
         resource switch
         {

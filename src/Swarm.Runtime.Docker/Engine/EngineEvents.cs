@@ -10,8 +10,8 @@ using Swarm.Runtime.Docker.Containers;
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>
-/// Reads the event stream of the engine and signals the watches of the affected containers. After each new connection, it signals all
-/// watches, because events may be missing. Thread-safe.
+/// Reads the engine's event stream and signals the affected container watches. All watches are signaled on reconnect, since events may have
+/// been missed. Thread-safe.
 /// </summary>
 internal sealed class EngineEvents(
     EngineAccess access,
@@ -27,10 +27,10 @@ internal sealed class EngineEvents(
     private Task? _loop;
     private int _outages;
 
-    /// <summary>Gets a number that increases whenever the connection to the engine is lost.</summary>
+    /// <summary>Gets a counter that is incremented whenever the engine connection fails.</summary>
     public int Outages => Volatile.Read(ref _outages);
 
-    /// <summary>Called for each container that was started, with its id and the id of its task. Must return immediately.</summary>
+    /// <summary>Called with the container ID and task ID when a container starts. Must not block.</summary>
     public Action<string, string> OnContainerStarted { get; init; } = static (_, _) => { };
 
     public ContainerWatch Watch(string containerId)
@@ -128,8 +128,8 @@ internal sealed class EngineEvents(
 
         SignalAll();
 
-        // This callback can take long, because it waits for containers to end. The events are read at the same time, because the engine
-        // drops events if nobody reads them.
+        // The callback can be slow, because it waits for containers to stop. Keep reading in the meantime, since the engine drops unread
+        // events.
         using var both = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task reading = ReadAsync(stream, both);
         try
@@ -138,7 +138,7 @@ internal sealed class EngineEvents(
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            // The stream ended first. Its exception contains the reason.
+            // The stream closed first. Awaiting the reader below rethrows the cause.
         }
         catch
         {
@@ -211,15 +211,15 @@ internal sealed class EngineEvents(
     }
 }
 
-/// <summary>One event from the event stream of an engine.</summary>
-/// <param name="ContainerId">The id of the container. Null if the message contains none.</param>
-/// <param name="IsStart">True if the program of the container was started.</param>
-/// <param name="TaskId">The task of the container. Null if the container has no such label.</param>
+/// <summary>An event from the engine's event stream.</summary>
+/// <param name="ContainerId">The container ID, or null if the event has none.</param>
+/// <param name="IsStart">True for a container start event.</param>
+/// <param name="TaskId">The container's task ID, or null if it has no task label.</param>
 internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = false, string? TaskId = null)
 {
     public bool IsKill { get; private init; }
 
-    /// <exception cref="JsonException">The line is not a JSON value.</exception>
+    /// <exception cref="JsonException">The line is not valid JSON.</exception>
     public static EngineEvent Parse(string line)
     {
         using JsonDocument message = JsonDocument.Parse(line);
@@ -244,7 +244,7 @@ internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = 
 /// <summary>Signals that the state of one container may have changed, because of an event or a lost connection to the engine.</summary>
 internal sealed class ContainerWatch(string containerId, Action<ContainerWatch> end) : IDisposable
 {
-    // One pending signal is enough, because its receiver reads the latest state of the container.
+    // One pending signal is enough, because the receiver always reads the latest container state.
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite }
     );

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>Recognizes the texts of a Docker Engine that have no code. Only this class reads them. Pure functions.</summary>
+/// <summary>
+/// Pure functions that match Docker Engine messages for which there is no error code. Keep all such string matching here.
+/// </summary>
 internal static class EngineTexts
 {
-    /// <summary>The file system cannot limit the size of a volume.</summary>
+    /// <summary>Returns whether the message says that the file system lacks volume quotas.</summary>
     public static bool HasNoQuotas(string message) => message.Contains("no quota support", StringComparison.Ordinal);
 
-    // Registries use these words if the credentials are missing, wrong or expired. Some of them also do so if the image does not exist.
+    // Registry errors contain these words when credentials are missing, wrong or expired, and sometimes when the image does not exist.
     private static readonly string[] LoginWords = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
 
     public static bool IsLoginRequired(string error) =>

@@ -10,9 +10,8 @@ using Swarm.Unix;
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>
-/// Configures TLS with the same files as Docker's own client. The file ca.pem contains the trusted authorities. If it is missing, the
-/// authorities of the system are trusted. The files cert.pem and key.pem contain the client certificate. The certificate and name of the
-/// engine are always validated.
+/// Configures TLS from the same files as the Docker CLI: ca.pem for trusted CAs (falling back to the system trust store), and cert.pem and
+/// key.pem for the client certificate. The engine's certificate and host name are always validated.
 /// </summary>
 internal sealed class EngineTls : IAuthProvider
 {

@@ -13,17 +13,17 @@ using Swarm.Runtime.Docker.Containers;
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>
-/// Creates clients that use the HTTP implementation of .NET, also for unix sockets. The HTTP implementation of the client library accepts
-/// incomplete responses. It also cannot cancel a connection attempt.
+/// Creates clients that use the .NET HTTP stack, even for Unix sockets. The client library's HTTP implementation accepts truncated
+/// responses and cannot cancel a connection attempt.
 /// </summary>
 internal static class EngineTransport
 {
     private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(15);
 
-    // .NET waits for a pipe that does not exist, as for a busy one.
+    // .NET waits for a nonexistent pipe as if it were busy, so a timeout is needed.
     private static readonly TimeSpan PipeLimit = TimeSpan.FromSeconds(2);
 
-    // Detects a dead peer after 30 s, for example a machine without power. Otherwise an event stream could wait forever.
+    // Detect a dead peer, such as a powered-off machine, after 30 seconds. Otherwise, an event stream could hang forever.
     private const int KeepAliveSeconds = 15;
     private const int KeepAliveIntervalSeconds = 5;
     private const int KeepAliveProbes = 3;
@@ -31,7 +31,7 @@ internal static class EngineTransport
     /// <exception cref="Core.SwarmException">FailedPrecondition: the certificates cannot be used.</exception>
     public static DockerClient Build(EngineAddress address, Version? version)
     {
-        // The files are read for each new client, because certificates can be renewed.
+        // Reload the files for each client to pick up renewed certificates.
         SslClientAuthenticationOptions? tls = address.Certificates is { } directory
             ? EngineTls.Options(directory, address.IsCertificatesGiven)
             : null;
@@ -54,7 +54,7 @@ internal static class EngineTransport
 
     /// <summary>Opens a connection without TLS.</summary>
     /// <param name="address">The address of the engine.</param>
-    /// <param name="endpoint">The host and the port for TCP.</param>
+    /// <param name="endpoint">The host and port for a TCP connection.</param>
     /// <param name="cancellationToken">Cancels the attempt.</param>
     public static async ValueTask<Stream> ConnectAsync(EngineAddress address, DnsEndPoint endpoint, CancellationToken cancellationToken)
     {
@@ -81,10 +81,10 @@ internal static class EngineTransport
         }
     }
 
-    // Fails with the errors of a unix socket, so that callers need to know only one kind.
+    // Maps pipe errors to their Unix socket equivalents, so that callers handle only one kind.
     private static async Task<Stream> ConnectPipeAsync(string server, string name, CancellationToken cancellationToken)
     {
-        // Any user can create a pipe with this name while the engine is stopped. It must not be able to act as this user.
+        // Disallow impersonation, because any user can create a pipe with this name while the engine is stopped.
         var pipe = new NamedPipeClientStream(
             server,
             name,
@@ -111,7 +111,7 @@ internal static class EngineTransport
 
     private static void Configure(SocketsHttpHandler handler, EngineAddress address, SslClientAuthenticationOptions? tls)
     {
-        // Event and log streams stay open for a long time. The callers limit the time of other calls.
+        // Event and log streams are long-lived. Callers apply timeouts to other calls.
         handler.MaxConnectionsPerServer = int.MaxValue;
         handler.ConnectTimeout = ConnectLimit;
         handler.ResponseDrainTimeout = TimeSpan.Zero;
@@ -123,8 +123,8 @@ internal static class EngineTransport
 }
 
 /// <summary>
-/// Requests the details of each log line from the engine: the labels and variables that the log options of the container select. The client
-/// library has no parameter for them.
+/// Adds <c>details=1</c> to log requests, which the client library does not support. Each line then includes the labels and environment
+/// variables selected by the container's log options.
 /// </summary>
 internal sealed class LogDetailsHandlerFactory : IDockerHandlerFactory<NativeHttpTransportOptions>
 {
@@ -151,7 +151,7 @@ internal sealed class LogDetailsHandlerFactory : IDockerHandlerFactory<NativeHtt
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            // A request without timestamps is for the exact bytes.
+            // Requests without timestamps want the raw output, so leave them alone.
             if (
                 request.RequestUri is { } uri
                 && uri.AbsolutePath.EndsWith("/logs", StringComparison.Ordinal)

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>The first bytes of a forward-only stream. It claims to be seekable, because TarWriter reads the length only then.</summary>
+/// <summary>
+/// Exposes a fixed-length prefix of a forward-only stream. It claims to be seekable, because <c>TarWriter</c> only reads the length of
+/// seekable streams.
+/// </summary>
 internal sealed class SizedStream(Stream data, long length) : Stream
 {
     private const string OnlyForward = "This stream can only be read, from its start to its end.";

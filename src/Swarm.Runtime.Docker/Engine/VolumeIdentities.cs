@@ -7,10 +7,10 @@ using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>Reads what an engine says about a volume.</summary>
+/// <summary>Derives a volume's identity from its engine metadata.</summary>
 internal static class VolumeIdentities
 {
-    // Earlier engines return the time of the last change in the folder of the volume (moby#38274).
+    // Older engines report the volume directory's modification time instead (moby#38274).
     private static readonly Version KeepsCreationTime = new(1, 43);
 
     public static bool IsAnonymous(string? volume) => volume is { Length: 64 } && volume.All(char.IsAsciiHexDigitLower);
@@ -22,7 +22,7 @@ internal static class VolumeIdentities
             return VolumeIdentity.FromLabel(task);
         }
 
-        // The text has the time zone of the engine, which can change.
+        // Normalize to UTC, because the engine's time zone can change.
         return
             engine >= KeepsCreationTime
             && DateTimeOffset.TryParse(volume.CreatedAt, CultureInfo.InvariantCulture, out DateTimeOffset created)

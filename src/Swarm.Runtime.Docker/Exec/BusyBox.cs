@@ -168,7 +168,7 @@ internal sealed class BusyBox(DockerServices services, string nodeId)
     }
 }
 
-/// <summary>What the <see cref="BusyBox"/> installations of one executor share.</summary>
+/// <summary>State shared by an executor's <see cref="BusyBox"/> installations.</summary>
 internal sealed class BusyBoxCache
 {
     public byte[]? Program { get; set; }

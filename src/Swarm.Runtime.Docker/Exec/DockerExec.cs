@@ -8,7 +8,7 @@ using Version = System.Version;
 
 namespace Swarm.Runtime.Docker.Exec;
 
-/// <summary>A program that was started in the running container of a task.</summary>
+/// <summary>An exec session in a task's running container.</summary>
 internal sealed class DockerExec(DockerServices services, ExecProcess process, ExecStart start, ExecConnection connection) : ITaskExec
 {
     private const int MaxResizes = 20;
@@ -16,8 +16,8 @@ internal sealed class DockerExec(DockerServices services, ExecProcess process, E
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Starts a program.</summary>
-    /// <exception cref="DockerApiException">The engine rejected the program.</exception>
+    /// <summary>Creates and starts an exec.</summary>
+    /// <exception cref="DockerApiException">The engine rejected the exec.</exception>
     /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
     public static async Task<DockerExec> StartAsync(ExecTarget target, ExecStart start, CancellationToken cancellationToken)
     {
@@ -42,7 +42,7 @@ internal sealed class DockerExec(DockerServices services, ExecProcess process, E
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
-            // The program has ended, or the engine is gone. The reader of the output receives the reason.
+            // The process has exited or the engine is unreachable. The output reader will report the cause.
         }
     }
 
@@ -64,7 +64,7 @@ internal sealed class DockerExec(DockerServices services, ExecProcess process, E
             }
             catch (Exception e) when (e is DockerApiException or SwarmException)
             {
-                // The engine can need a moment until the program has its terminal. Or the program has ended.
+                // Either the terminal is not ready yet, or the process has exited.
                 await Task.Delay(RetryDelay, services.Time, cancellationToken);
             }
         }

@@ -12,8 +12,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Docker.Exec;
 
 /// <summary>
-/// The connection to a program that the engine started in a container. The client library has such connections, too, but they cannot end
-/// only their input, and a waiting read blocks all writes.
+/// A connection to the standard streams of a process in a container. The client library's equivalent cannot half-close, and a pending read
+/// blocks all of its writes.
 /// </summary>
 internal sealed class ExecConnection(
     EngineAccess access,
@@ -32,12 +32,12 @@ internal sealed class ExecConnection(
     private readonly MultiplexedStream _output = new(stream, multiplexed: !hasTerminal);
     private readonly byte[] _buffer = new byte[ChunkBytes];
 
-    /// <summary>Starts a program that the engine has already created.</summary>
+    /// <summary>Starts a previously created exec.</summary>
     /// <param name="access">The connection to the engine.</param>
-    /// <param name="execId">The id of the program.</param>
-    /// <param name="terminal">The size of the terminal. Null for none.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
-    /// <exception cref="DockerApiException">The engine rejected the start.</exception>
+    /// <param name="execId">The exec ID.</param>
+    /// <param name="terminal">The terminal size, or null for no terminal.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <exception cref="DockerApiException">The engine refused to start the exec.</exception>
     /// <exception cref="Core.SwarmException">Unavailable: the engine is not reachable.</exception>
     public static Task<ExecConnection> OpenAsync(
         EngineAccess access,
@@ -46,7 +46,7 @@ internal sealed class ExecConnection(
         CancellationToken cancellationToken
     )
     {
-        // Engines before API 1.42 ignore the size. They receive it after the start.
+        // Engines before API 1.42 ignore ConsoleSize, so the terminal is resized after the exec starts.
         string body = terminal is null
             ? """{"Detach":false,"Tty":false}"""
             : string.Create(
@@ -141,7 +141,7 @@ internal sealed class ExecConnection(
         await stream.FlushAsync(cancellationToken);
     }
 
-    /// <summary>Reads the next output, or null at its end.</summary>
+    /// <summary>Reads the next chunk of output, or returns null at the end of the stream.</summary>
     /// <exception cref="Core.SwarmException">Unavailable: the connection is broken.</exception>
     public async Task<ExecChunk?> ReadAsync(CancellationToken cancellationToken)
     {
@@ -174,12 +174,12 @@ internal sealed class ExecConnection(
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
-            // The program has exited, or the engine is gone, which the reader of the output finds out.
+            // The process has exited or the engine is unreachable. The output reader will report the cause.
             return false;
         }
     }
 
-    /// <summary>Ends the standard input. The output continues.</summary>
+    /// <summary>Closes standard input, leaving the output open.</summary>
     public async Task CloseInputAsync()
     {
         try

@@ -8,19 +8,19 @@ using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Exec;
 
-/// <summary>A container in which programs can be started.</summary>
+/// <summary>A container in which to run execs.</summary>
 internal sealed record ExecTarget(DockerServices Services, ContainerInspectResponse Container, BusyBox Tools)
 {
     public bool UsesHostKernel => Services.Options.UseHostKernel && ContainerRuntime.Of(Container.HostConfig, Services.Info).UsesHostKernel;
 }
 
 /// <summary>
-/// The process of an engine exec. The engine keeps it running when its client disconnects, and cannot signal it. So it gets a unique
-/// environment variable, the marker, by which a script in the container finds it and its children.
+/// The process behind an engine exec. The engine cannot signal it and leaves it running when the client disconnects, so it is tagged with a
+/// unique environment variable (the marker) that lets a script in the container find it and its children.
 /// </summary>
 internal sealed class ExecProcess(ExecTarget target, string execId, string marker, string user)
 {
-    // The engine interprets these keys itself, and then disconnects from the program. The default is Ctrl-P, Ctrl-Q, which shells use.
+    // The engine intercepts the detach keys, so pick an unlikely sequence. The default, Ctrl-P Ctrl-Q, conflicts with shell shortcuts.
     private const string UnusedKeys = "ctrl-@,ctrl-@,ctrl-@";
 
     private static readonly TimeSpan MaxPollDelay = TimeSpan.FromMilliseconds(250);
@@ -50,7 +50,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         handle.Split(':', 3) is [string id, string variable, string owner] ? new ExecProcess(target, id, variable, owner) : null;
 
     /// <summary>Creates an exec, which <see cref="ExecConnection.OpenAsync"/> starts.</summary>
-    /// <exception cref="DockerApiException">The engine rejected the program.</exception>
+    /// <exception cref="DockerApiException">The engine rejected the exec.</exception>
     /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
     public static async Task<ExecProcess> CreateAsync(ExecTarget target, ExecStart start, CancellationToken stop)
     {
@@ -90,18 +90,20 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         }
     }
 
-    /// <summary>Waits for the start, which happens after the engine has accepted the connection. Returns false if it failed.</summary>
+    /// <summary>
+    /// Waits for the process to start, which happens after the engine accepts the connection. Returns false if it fails to start.
+    /// </summary>
     public async Task<bool> WaitForStartAsync(CancellationToken stop) =>
         await PollAsync(static state => state.Pid != 0 || state.ExitCode is not null, stop) is not { Pid: 0, ExitCode: 126 or 127 or 128 };
 
-    // The output can end a moment before the engine knows the exit code.
+    // Poll, because the output can close just before the engine has the exit code.
     public async Task<int> WaitAsync(CancellationToken stop) =>
         (int)((await PollAsync(static s => s is { Running: false, ExitCode: not null }, stop))?.ExitCode ?? ContainerExitStatus.Killed);
 
-    /// <summary>Finds out why the process just exited with 137. Returns null if neither memory nor its container is the cause.</summary>
+    /// <summary>Explains an exit code of 137, or returns null unless the container ran out of memory, stopped or was removed.</summary>
     public async Task<TaskExitException?> ExplainKillAsync(CancellationToken stop)
     {
-        // The event names no process, so an older one belongs to something else.
+        // OOM events do not identify the process, so consider only recent ones.
         DateTimeOffset now = Services.Time.GetUtcNow();
         DateTimeOffset since = now - _knownSince < OutOfMemoryWindow ? _knownSince : now - OutOfMemoryWindow;
         EngineSession session = await Services.Access.ConnectAsync(stop);
@@ -136,7 +138,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         return await PollAsync(state => !state.Running || Services.Time.GetElapsedTime(begun) > GracePeriod, stop) is not { Running: true };
     }
 
-    /// <summary>Hangs up on the process, and then kills what is left. Failures are logged.</summary>
+    /// <summary>Sends SIGHUP to the process, then SIGKILL to whatever remains. Failures are logged.</summary>
     public async Task StopAsync(bool linger = false)
     {
         CancellationToken never = CancellationToken.None;

@@ -8,7 +8,9 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Docker.Exec;
 
-/// <summary>Shortcuts for a process that shares its kernel with a container. Each verifies that it has found the right one.</summary>
+/// <summary>
+/// Fast paths for when this process shares a kernel with the container. Each verifies that it is targeting the right container.
+/// </summary>
 [SupportedOSPlatform("linux")]
 internal static class HostKernel
 {

@@ -4,7 +4,7 @@ using Swarm.Api;
 namespace Swarm.Runtime.Docker.Exec;
 
 /// <summary>
-/// Keeps one byte more than the limit of each stream. The rest is discarded slowly, so that backpressure keeps endless output from
+/// Keeps each stream's output up to one byte past the limit. The rest is discarded slowly, so that backpressure keeps endless output from
 /// monopolizing the engine. Not thread-safe.
 /// </summary>
 internal sealed class OutputThrottle(long maxBytes, bool isLogged, TimeProvider time)

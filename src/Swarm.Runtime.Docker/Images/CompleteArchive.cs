@@ -9,21 +9,21 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Images;
 
 /// <summary>
-/// Copies an archive with images, and adds the layers that it does not contain. The image store of containerd needs this, because it reads all
-/// layers of an archive. The missing layers come from other images of the same engine. Used once.
+/// Copies an image archive, filling in missing layers from other images on the engine. The containerd image store requires every layer to
+/// be in the archive. Each instance is single-use.
 /// </summary>
 /// <param name="target">Receives the complete archive.</param>
-/// <param name="saveImage">Gets the archive of an image that has some of the layers with these digests. Fails if there is none.</param>
+/// <param name="saveImage">Exports an image that contains at least one of the given layer digests. Throws if there is none.</param>
 internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<string>, Task<Stream>> saveImage) : IAsyncDisposable
 {
     private const string Manifest = "manifest.json";
     private const string Index = "index.json";
     private const string Layout = "oci-layout";
 
-    // The settings of an image are small.
+    // Image metadata is small, so larger files are not buffered.
     private const int MaxSettingsBytes = 1024 * 1024;
 
-    // The first header of an archive has this text at this position, if the archive is not compressed.
+    // The offset of the magic string in an uncompressed tar archive.
     private const int MagicPosition = 257;
 
     private readonly TarWriter _writer = new(target, leaveOpen: true);
@@ -44,7 +44,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         await using Stream content = reader.AsStream();
         if (isCompressed)
         {
-            // Such an archive is always complete.
+            // Compressed archives are always complete.
             await content.CopyToAsync(target, cancellationToken);
             return;
         }
@@ -54,8 +54,8 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         Layer[] missing = [.. GetLayers(manifest, settings).Where(l => !_files.Contains(l.File))];
         Dictionary<string, string> found = await AddAsync(missing, cancellationToken);
 
-        // The index names the layers with their compression. So it is only correct if the added files have the names of the missing ones.
-        // Without an index, the engine creates one from the manifest.
+        // The index refers to layers by compressed digest, so it is valid only if the added files have the expected names. Otherwise, drop
+        // it and let the engine rebuild it from the manifest.
         Layer[] replaced = [.. missing.Where(l => !_files.Contains(l.File))];
         foreach (Layer layer in replaced)
         {
@@ -80,7 +80,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         await _writer.DisposeAsync();
     }
 
-    // Adds the files of other images until all missing layers are there. Returns the file of each digest.
+    // Copies files from other images until no layer is missing. Returns a map from digest to file name.
     private async Task<Dictionary<string, string>> AddAsync(Layer[] missing, CancellationToken cancellationToken)
     {
         var found = new Dictionary<string, string>(StringComparer.Ordinal);
@@ -101,7 +101,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         return found;
     }
 
-    // Copies the files of an archive, except those that name its images. Returns these files and the settings of the images.
+    // Copies everything except the manifest, index and layout files. Returns those files along with the image configs.
     private async Task<Dictionary<string, byte[]>> CopyAsync(Stream archive, CancellationToken cancellationToken)
     {
         var settings = new Dictionary<string, byte[]>(StringComparer.Ordinal);
@@ -131,7 +131,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
             }
             else if (entry.EntryType == TarEntryType.SymbolicLink)
             {
-                // Older engines save a layer only once, and link to it.
+                // Older engines store duplicate layers as symbolic links.
                 await _writer.WriteEntryAsync(entry, cancellationToken);
             }
         }
@@ -161,6 +161,6 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         }
     }
 
-    /// <summary>A layer of an image: its file, the position of this file in the manifest, and the digest of its content without compression.</summary>
+    /// <summary>An image layer: its file name, its position in the manifest, and its uncompressed digest.</summary>
     private readonly record struct Layer(JsonArray Files, int Position, string File, string Digest);
 }

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>The metrics of all Docker executors in this process. docs/reference/metrics.md lists them.</summary>
+/// <summary>Metrics shared by all Docker executors in this process. See docs/reference/metrics.md.</summary>
 internal static class DockerMeter
 {
     private static readonly InstrumentAdvice<double> Durations = new()
@@ -23,7 +23,7 @@ internal static class DockerMeter
     );
 
     /// <summary>Records a pull.</summary>
-    /// <param name="duration">Its duration.</param>
+    /// <param name="duration">How long the pull took.</param>
     /// <param name="succeeded">False if the registry or the engine reported an error.</param>
     public static void RecordPull(TimeSpan duration, bool succeeded) =>
         PullDuration.Record(duration.TotalSeconds, new KeyValuePair<string, object?>("outcome", succeeded ? "succeeded" : "failed"));

@@ -12,10 +12,10 @@ using ImageReference = Swarm.Core.Internal.ImageReference;
 
 namespace Swarm.Runtime.Docker.Images;
 
-/// <summary>The images of one engine. Thread-safe.</summary>
+/// <summary>Manages an engine's images. Thread-safe.</summary>
 internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : INodeImages
 {
-    // Old engines return this text for an image without a name.
+    // Older engines report this name for untagged images.
     private const string NoName = "<none>:<none>";
 
     public async Task<IReadOnlyList<NodeImage>> ListAsync(
@@ -121,7 +121,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
         return info.DriverStatus?.Any(static s => s.Any(static v => v.StartsWith("io.containerd.", StringComparison.Ordinal))) == true;
     }
 
-    // A large archive takes as long as its sender needs, so this call has no timeout.
+    // No timeout, because the duration depends on the archive's size and the sender's speed.
     private async Task LoadAsync(Stream archive, LoadMessages messages, CancellationToken cancellationToken)
     {
         EngineSession session = await access.ConnectAsync(cancellationToken);
@@ -166,7 +166,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
         }
     }
 
-    // Gets the archive of the image that has the most of these layers.
+    // Exports the image that contains the largest number of these layers.
     private async Task<Stream> SaveAsync(IReadOnlyCollection<string> layers, CancellationToken cancellationToken)
     {
         IReadOnlyList<NodeImage> images = await ListAsync(withLayers: true, cancellationToken: cancellationToken);
@@ -212,7 +212,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
             )
         );
 
-    // An image that was pulled also has a name with a digest.
+    // Pulled images also have a digest reference, which is not a tag.
     private static bool IsTagged(string name) => name.Length > 0 && !name.Contains('@', StringComparison.Ordinal);
 
     private static NodeImage Convert(ImagesListResponse image) =>
@@ -244,7 +244,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
         }
     }
 
-    // Messages are processed directly on the reader's thread, to keep their order. The Progress class of .NET would use other threads.
+    // Handles messages synchronously to preserve their order. Progress<T> would dispatch them to other threads.
     private sealed class LoadMessages : IProgress<JSONMessage>
     {
         public List<NodeImage> Images { get; } = [];

@@ -11,8 +11,8 @@ using RegistryCredentials = Swarm.Core.RegistryCredentials;
 namespace Swarm.Runtime.Docker.Images;
 
 /// <summary>
-/// Pulls images to the node. Without a policy, it contacts the registry first, because a tag can change, and falls back to the local image.
-/// A local image with a digest, or of no registry, is never pulled again. Tasks with the same image share one pull.
+/// Pulls images to the node. Without a pull policy, it tries the registry first, since tags can move, and falls back to the local image.
+/// Local images that are pinned by digest or have no registry are never pulled again. Tasks with the same image share one pull.
 /// </summary>
 internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions options, TimeProvider time, ILogger logger) : IDisposable
 {
@@ -40,7 +40,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         };
     }
 
-    /// <summary>Describes the pull of an image, or returns null if there is none.</summary>
+    /// <summary>Gets a progress message for an image, or null if it is not being pulled.</summary>
     public string? GetProgress(ImageReference image)
     {
         lock (_lock)
@@ -184,7 +184,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         }
     }
 
-    // Returns null for success, or the error text. If the connection to the engine is lost, throws, because the image may be valid.
+    // Returns the error message, or null on success. Throws if the engine connection is lost, since the image may not be at fault.
     private async Task<string?> TryPullAsync(
         ImageReference image,
         AuthConfig? credentials,
@@ -217,7 +217,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         }
     }
 
-    // Reports are processed directly on the reader's thread, to keep their order. The Progress class of .NET would use other threads.
+    // Handles reports synchronously to preserve their order. Progress<T> would dispatch them to other threads.
     private sealed class PullProgress(string image) : IProgress<JSONMessage>
     {
         private readonly Dictionary<string, (long Current, long Total)> _layers = [];

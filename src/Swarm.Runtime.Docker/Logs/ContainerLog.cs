@@ -9,12 +9,12 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Logs;
 
-/// <summary>Reads the output of a container. The engine stores this output.</summary>
+/// <summary>Reads a container's output from the engine's log.</summary>
 internal static class ContainerLog
 {
     private const int BufferBytes = 16 * 1024;
 
-    /// <summary>Reads the lines after <paramref name="after"/> until the engine ends the stream.</summary>
+    /// <summary>Reads the lines logged after <paramref name="after"/> until the engine closes the stream.</summary>
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(
         EngineAccess access,
         string containerId,

@@ -9,13 +9,12 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Docker.Logs;
 
 /// <summary>
-/// Splits the output of one stream into lines. The engine starts each line with its time, a space, the details of the log driver and another
-/// space. It splits long lines into chunks of 16 KiB and starts each chunk in the same way. The starts of later chunks are removed. Buffers at
-/// most one line of the maximum length.
+/// Splits one output stream into lines. The engine prefixes each line with a timestamp and log driver details, each followed by a space.
+/// Long lines arrive in 16 KiB chunks, whose repeated prefixes are stripped. Buffers at most one maximum-length line.
 /// </summary>
 internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
 {
-    /// <summary>The size of a chunk. After this number of bytes, the engine starts a new chunk with its own time.</summary>
+    /// <summary>The number of bytes after which the engine starts a new timestamped chunk.</summary>
     private const int ChunkBytes = 16 * 1024;
     private const int MinTimeBytes = 20;
     private const int MaxTimeBytes = 40;
@@ -55,7 +54,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         return lines;
     }
 
-    /// <summary>Returns the last line if it has no line break.</summary>
+    /// <summary>Flushes the last line if it is unterminated.</summary>
     public List<TaskLogLine> End()
     {
         var lines = new List<TaskLogLine>();
@@ -68,12 +67,12 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         return lines;
     }
 
-    // Returns false if the byte belongs to the text.
+    // Returns false if the byte is part of the message.
     private bool AddTimestampByte(byte b, List<TaskLogLine> lines)
     {
         if (b == (byte)' ' && TryTime(out DateTimeOffset time))
         {
-            // The time of a line is the time of its first chunk.
+            // A line takes its timestamp from its first chunk.
             _time = _isWithin ? _time : time;
             _stamp.Clear();
             _isStamp = false;
@@ -92,8 +91,8 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         return true;
     }
 
-    // The details are pairs KEY=VALUE with commas, encoded as in a URL. So they contain no space and no line break. Most lines have none.
-    // Returns false if the byte belongs to the text.
+    // Details are comma-separated, URL-encoded KEY=VALUE pairs, so they contain no spaces or line breaks. Most lines have none. Returns
+    // false if the byte is part of the message.
     private bool AddDetailByte(byte b)
     {
         if (b != (byte)' ' && b != (byte)'\n')
@@ -106,7 +105,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
             return true;
         }
 
-        // The details of a line are those of its first chunk.
+        // A line takes its details from its first chunk.
         _lineDetails = _isWithin ? _lineDetails : ParseDetails(Encoding.ASCII.GetString([.. _details]));
         _details.Clear();
         _isDetails = false;
@@ -132,7 +131,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         ];
     }
 
-    // The collected bytes are not a valid time, so they belong to the text.
+    // The buffered bytes are not a timestamp, so treat them as message text.
     private void AddTimestampAsText(List<TaskLogLine> lines)
     {
         _isStamp = false;
@@ -167,7 +166,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         _isWithin = false;
     }
 
-    // Terminals end their lines with \r\n. The first character belongs to the line, as in "docker logs".
+    // Terminal output uses \r\n line endings. Keep the \r, as "docker logs" does.
     private TaskLogLine Cut(int length, bool isPartial)
     {
         byte[] data = CollectionsMarshal.AsSpan(_line)[..length].ToArray();
@@ -175,8 +174,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         return new TaskLogLine(_time, stream, data) { Details = _lineDetails, IsPartial = isPartial };
     }
 
-    // The engine uses nine decimal places, but .NET supports seven. The rest is cut off and not rounded. With a rounded time, a later read
-    // could skip the line.
+    // The engine uses nine decimal places, but .NET supports seven. Truncate, because rounding up could make a later read skip the line.
     private bool TryTime(out DateTimeOffset time)
     {
         time = default;

@@ -5,8 +5,8 @@ using Docker.DotNet.Models;
 namespace Swarm.Runtime.Docker.Logs;
 
 /// <summary>
-/// Estimates whether a log has lost its start, which the engine does not report. It deletes the oldest file only after filling all the
-/// others, so a log that is smaller than those files is complete. Not thread-safe.
+/// Estimates whether log rotation has discarded output, which the engine does not report. The oldest file is deleted only after all the
+/// others are full, so a log smaller than their combined size is complete. Not thread-safe.
 /// </summary>
 internal sealed class LogRotation(LogConfig? config)
 {
@@ -38,7 +38,7 @@ internal sealed class LogRotation(LogConfig? config)
         }
     }
 
-    // A log with a single file can be of any size after a rotation, so nothing is known about it.
+    // A single-file log can be any size after rotation, so loss cannot be detected.
     private static double GetThreshold(LogConfig? log)
     {
         bool isLocal = log?.Type == LocalDriver;

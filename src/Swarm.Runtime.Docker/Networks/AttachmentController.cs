@@ -5,10 +5,10 @@ using Swarm.Api.Objects;
 namespace Swarm.Runtime.Docker.Attachments;
 
 /// <summary>
-/// Controls a task that only holds the addresses of a user's container. The networks of the node end it when the engine has disconnected the
-/// container: they ask the managers to remove the task. So the task continues until then, also after a restart of this program.
+/// Controls an attachment task, which only reserves addresses for a user-created container. The task keeps running, even across node
+/// restarts, until the engine disconnects the container and the node asks the managers to remove the task.
 /// </summary>
-/// <param name="containers">The ids of users' containers. They are known a moment after the task is running.</param>
+/// <param name="containers">The IDs of attached containers, which become available shortly after the task starts.</param>
 internal sealed class AttachmentController(ClusterTask task, AttachedContainers containers)
     : TaskControllerBase(task),
         IContainerStatusSource,
@@ -44,19 +44,19 @@ internal sealed class AttachmentController(ClusterTask task, AttachedContainers 
     }
 }
 
-/// <summary>The ids of users' containers in networks of the cluster, by the tasks that hold their addresses. Thread-safe.</summary>
+/// <summary>Maps attachment tasks to the IDs of user-created containers on cluster networks. Thread-safe.</summary>
 internal sealed class AttachedContainers
 {
     private volatile Dictionary<string, string> _ids = new(StringComparer.Ordinal);
 
-    /// <summary>Raised when a container has changed.</summary>
+    /// <summary>Raised when the mapping changes.</summary>
     public event EventHandler? Changed;
 
-    /// <summary>Gets the id of a container. Returns null if it is not known yet.</summary>
+    /// <summary>Gets a task's container ID, or null if it is not known yet.</summary>
     public string? Find(string taskId) => _ids.GetValueOrDefault(taskId);
 
-    /// <summary>Replaces all ids.</summary>
-    /// <param name="ids">The ids by task. Do not change them after the call.</param>
+    /// <summary>Replaces the entire mapping.</summary>
+    /// <param name="ids">The container IDs, keyed by task ID. Must not be modified afterward.</param>
     public void Set(Dictionary<string, string> ids)
     {
         Dictionary<string, string> before = _ids;

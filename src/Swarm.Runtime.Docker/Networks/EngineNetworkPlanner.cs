@@ -12,25 +12,27 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Networks;
 
-/// <summary>Decides whether a network must be created in the engine. Pure functions.</summary>
+/// <summary>Pure functions that decide whether to reuse, create or replace an engine network.</summary>
 internal static class EngineNetworkPlanner
 {
     public const string IdLabel = NetworkObjects.EngineNetworkLabel;
 
-    /// <summary>The label with a hash of the settings. Engines cannot change the settings of a network.</summary>
+    /// <summary>The label that holds a hash of the network's settings, which the engine cannot update in place.</summary>
     public const string SettingsLabel = "swarm.ext.v1.network.settings";
 
     /// <summary>
-    /// The label of a network that has a second name because of a network of somebody else. It contains the right name. Users can have the
-    /// second name in their scripts, so the network stays when the right name is free.
+    /// The label that holds the intended name of a network that was given a fallback name because of a conflict. The network is kept even
+    /// after the conflict is resolved, since user scripts may rely on the fallback name.
     /// </summary>
     public const string RenamedLabel = "swarm.ext.v1.network.renamed";
 
     /// <summary>Creates the plan for one network.</summary>
     /// <param name="nodeId">The node that owns the network.</param>
-    /// <param name="existing">All networks of the engine.</param>
-    /// <param name="inUse">The ids of networks that cannot be replaced, because containers use them.</param>
-    /// <exception cref="TaskControllerException">Fatal: the engine has other networks with the same name, or lacks settings.</exception>
+    /// <param name="existing">All of the engine's networks.</param>
+    /// <param name="inUse">The IDs of networks that cannot be replaced because containers are using them.</param>
+    /// <exception cref="TaskControllerException">
+    /// Fatal: both the name and its fallback are taken, or a required config-only network is missing.
+    /// </exception>
     public static EngineNetworkPlan Plan(
         ContainerNetwork network,
         string nodeId,
@@ -44,8 +46,8 @@ internal static class EngineNetworkPlanner
             return new EngineNetworkPlan(found.Name);
         }
 
-        // Users of the engine can have a network with the same name. Tasks do not need the name, so they use a second one. Engines cannot
-        // rename it. So users get another network as soon as the name is free, and both belong to the same network of the cluster.
+        // A user's network may already have this name. Tasks do not depend on the name, so use a fallback. Networks cannot be renamed, so
+        // once the name is free, users get a second engine network backed by the same cluster network.
         string second = $"{network.Name}-{(network.Definition is null ? network.Driver : nodeId)}";
         bool isRenamed = false;
         foreach (string name in (string[])[network.Name, second])
@@ -57,8 +59,8 @@ internal static class EngineNetworkPlanner
 
             NetworkResponse other = existing.FirstOrDefault(e => e.Name == name);
 
-            // The node has another id in each cluster, but its driver always has the same name. Users and other clusters also use the
-            // engine's built-in drivers.
+            // The node's ID changes between clusters, but its driver name does not. A built-in driver does not prove ownership, since users
+            // and other clusters use it too.
             bool isOfNode =
                 other is not null
                 && (
@@ -96,8 +98,8 @@ internal static class EngineNetworkPlanner
     }
 
     /// <summary>
-    /// Finds the network in the engine. If the engine has it twice, users get the one with the right name. Tasks get the other one, because
-    /// their containers can already be in it. Returns null if the engine does not have the network with the same settings.
+    /// Finds the engine network with matching settings, or returns null. If there are two, users get the one with the intended name, and
+    /// tasks get the other, which their containers may have already joined.
     /// </summary>
     public static NetworkResponse Find(ContainerNetwork network, string nodeId, IReadOnlyCollection<NetworkResponse> existing)
     {
@@ -108,22 +110,22 @@ internal static class EngineNetworkPlanner
             .FirstOrDefault();
     }
 
-    /// <summary>Gets whether a node created a network under its current id.</summary>
+    /// <summary>Returns whether the node created a network under its current ID.</summary>
     public static bool IsOwn(NetworkResponse network, string nodeId) => LabelOf(network, ContainerLabels.Owner) == nodeId;
 
-    /// <summary>Gets whether users can have attached containers to a network of the engine.</summary>
-    /// <param name="network">The network of the engine.</param>
+    /// <summary>Returns whether users can attach containers to an engine network.</summary>
+    /// <param name="network">The engine network.</param>
     /// <param name="nodeId">The node that owns the networks.</param>
-    /// <param name="attachable">The names in the engine by the ids of the network objects that users can attach containers to.</param>
+    /// <param name="attachable">The engine names of attachable networks, keyed by cluster network ID.</param>
     public static bool IsAttachable(NetworkResponse network, string nodeId, IReadOnlyDictionary<string, string> attachable) =>
         IsOwn(network, nodeId) && attachable.ContainsKey(LabelOf(network, IdLabel) ?? "");
 
-    /// <summary>Gets whether a network stays while no container uses it, because users can attach new containers to it.</summary>
-    /// <param name="network">The network of the engine.</param>
+    /// <summary>Returns whether to keep an unused network so that users can attach containers to it.</summary>
+    /// <param name="network">The engine network.</param>
     /// <param name="nodeId">The node that owns the networks.</param>
     /// <param name="attachable">
-    /// The names in the engine by the ids of the network objects that users can attach containers to. A name is empty if the engine rejected
-    /// the network. Then users need the existing one.
+    /// The engine names of attachable networks, keyed by cluster network ID. An empty name means that creation failed, so the existing
+    /// network is still needed.
     /// </param>
     public static bool IsKept(NetworkResponse network, string nodeId, IReadOnlyDictionary<string, string> attachable)
     {
@@ -139,15 +141,15 @@ internal static class EngineNetworkPlanner
     public static IEnumerable<IPNetwork> GetSubnets(IPAM ipam) =>
         (ipam?.Config ?? []).Where(static c => IPNetwork.TryParse(c.Subnet, out _)).Select(static c => IPNetwork.Parse(c.Subnet));
 
-    /// <summary>Finds the networks that share addresses with a new one.</summary>
+    /// <summary>Finds the networks whose subnets overlap those of a new network.</summary>
     public static IEnumerable<NetworkResponse> FindOverlapping(NetworksCreateParameters create, IEnumerable<NetworkResponse> existing) =>
         existing.Where(e => !e.ConfigOnly && GetSubnets(e.IPAM).Any(taken => GetSubnets(create.IPAM).Any(s => IpRanges.Overlap(s, taken))));
 
     private static bool IsOfAnotherNode(NetworkResponse network, string driver) =>
         network.Driver != driver && network.Driver?.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal) == true;
 
-    // Users select a network by its name. Their containers have no addresses yet. The driver of the node assigns them, so the engine accepts
-    // two networks with the same addresses.
+    // Users select networks by name, and their containers have no addresses yet. Because the node's driver assigns the addresses, the
+    // engine accepts two networks with the same subnet.
     private static bool NeedsName(ContainerNetwork network) => network is { IsAttachable: true, Addresses.Count: 0 };
 
     public static string? LabelOf(NetworkResponse network, string label) =>
@@ -166,7 +168,7 @@ internal static class EngineNetworkPlanner
             {
                 Driver = network.AddressDriver,
 
-                // The engine's own address driver rejects unknown options.
+                // The engine's default IPAM driver rejects unknown options.
                 Options = network.AddressDriver == SwarmDefaults.IpamDriver ? null : network.Options.ToDictionary(StringComparer.Ordinal),
                 Config =
                 [
@@ -203,8 +205,8 @@ internal static class EngineNetworkPlanner
     }
 }
 
-/// <summary>The way in which an engine gets a network.</summary>
+/// <summary>Describes whether to reuse, create or replace an engine network.</summary>
 /// <param name="Name">The name of the network in the engine.</param>
-/// <param name="Create">The parameters for a new network. Null if the engine has the network already.</param>
-/// <param name="Replaces">The id of an old network that must be removed first. Null for none.</param>
+/// <param name="Create">The creation parameters, or null if the network already exists.</param>
+/// <param name="Replaces">The ID of an outdated network to remove first, or null.</param>
 internal sealed record EngineNetworkPlan(string Name, NetworksCreateParameters? Create = null, string? Replaces = null);

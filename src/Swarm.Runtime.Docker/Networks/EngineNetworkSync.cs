@@ -10,15 +10,15 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Docker.Networks;
 
 /// <summary>
-/// Keeps the networks of the engine up to date in the background. Creates those that users can attach containers to, removes those without
-/// users, finds endpoints that the engine has lost, and finds the containers that users have attached. Thread-safe.
+/// Reconciles the engine's networks in the background. Creates attachable networks, removes unused ones, detects lost endpoints, and tracks
+/// user-attached containers. Thread-safe.
 /// </summary>
 internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> nodeId, TimeProvider time, ILogger logger) : IAsyncDisposable
 {
-    /// <summary>The engine does not report every loss, and users can remove its networks.</summary>
+    /// <summary>The polling interval. The engine does not report every lost endpoint, and users can remove networks.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    /// <summary>The engine shows a new container only after it has joined the network. This takes a moment.</summary>
+    /// <summary>The time allowed for a new container to join a network. The engine does not list it until then.</summary>
     private static readonly TimeSpan JoinDelay = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _lock = new();
@@ -28,16 +28,16 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
     private Task? _loop;
     private HashSet<string> _reported = new(StringComparer.Ordinal);
 
-    /// <summary>The driver with which the node connects containers. Empty for none.</summary>
+    /// <summary>The node's network driver, or an empty string if it has none.</summary>
     public string Driver => Volatile.Read(ref _source)?.Driver ?? "";
 
-    /// <summary>Ends the containers that this node started under an earlier id.</summary>
+    /// <summary>Removes containers that this node started under a former ID.</summary>
     public required Func<CancellationToken, Task> EndFormerWorkAsync { get; init; }
 
     /// <summary>The containers that users have attached to networks.</summary>
     public AttachedContainers Containers { get; } = new();
 
-    /// <summary>Starts the updates, or continues them with other networks.</summary>
+    /// <summary>Starts the update loop, or switches it to a new network source.</summary>
     public void Start(IAttachableNetworks source)
     {
         lock (_lock)
@@ -83,8 +83,8 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         _stop.Dispose();
     }
 
-    /// <summary>Executes one update.</summary>
-    /// <returns>False if the engine does not show the container of an endpoint yet.</returns>
+    /// <summary>Runs one reconciliation pass.</summary>
+    /// <returns>False if the engine has not yet reported the container for some endpoint.</returns>
     /// <exception cref="SwarmException">The engine is not reachable.</exception>
     internal async Task<bool> UpdateAsync(IAttachableNetworks source, string node, CancellationToken cancellationToken)
     {
@@ -118,7 +118,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         await networks.RetryAsync(node, cancellationToken);
         await networks.ContinueUsersAsync(node, source.Driver, names, cancellationToken);
 
-        // The engine can add endpoints during this method. So only those that existed before can be lost.
+        // Take a snapshot first, so that endpoints added during this pass are not mistaken for lost ones.
         IReadOnlyCollection<string> known = source.Endpoints;
         IReadOnlyDictionary<string, string> attachments = source.Attachments;
         IReadOnlyCollection<string> disconnected = source.Disconnected;
@@ -164,7 +164,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
             return;
         }
 
-        // A container that has just joined the network gets its link in this time.
+        // Give containers that have just joined time to receive their network interface.
         await Task.Delay(JoinDelay, time, cancellationToken);
         IReadOnlyCollection<string> disconnected = source.Disconnected;
         foreach ((string endpoint, NetworkResponse network, string container) in broken.Where(b => disconnected.Contains(b.Endpoint)))
@@ -185,7 +185,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         }
     }
 
-    // Logs each problem once, until it is solved.
+    // Logs each problem only once for as long as it persists.
     private void Report(HashSet<string> errors)
     {
         foreach (string error in errors.Except(_reported))
@@ -218,7 +218,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
             {
-                // The next connection to the engine requests an update.
+                // Reconnecting to the engine triggers another update.
             }
             catch (Exception e)
             {
@@ -227,7 +227,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         }
     }
 
-    // Returns true if an update was requested, and false after the delay.
+    // Returns true if an update was requested, or false if the delay elapsed.
     private async Task<bool> WaitAsync(TimeSpan delay, CancellationToken stop)
     {
         Task requested;
@@ -242,7 +242,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         }
         catch (TimeoutException)
         {
-            // The regular update follows.
+            // Time for a periodic update.
         }
 
         lock (_lock)

@@ -11,17 +11,17 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Docker.Networks;
 
 /// <summary>
-/// Creates and removes the networks of the cluster in the engine. Changes only networks of this node: those with its id, and those with its
-/// driver, which the node also had under earlier ids. Thread-safe.
+/// Creates and removes cluster networks in the engine. Only modifies networks that have this node's ID or its driver, which stays the same
+/// when the ID changes. Thread-safe.
 /// </summary>
 internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILogger logger) : IDisposable
 {
-    // The engine uses this prefix with the id of the endpoint until the container has joined the network.
+    // Until a container has joined the network, the engine lists it as this prefix plus the endpoint ID.
     private const string UnknownContainer = "ep-";
 
     private static readonly string[] SwarmStates = ["active", "pending", "locked"];
 
-    // Only one change at a time. So two tasks cannot create the same network, and a network is not removed while a task prepares.
+    // Serializes changes, so that two tasks cannot create the same network and none is removed while a task is preparing.
     private readonly SemaphoreSlim _changes = new(1);
     private readonly Dictionary<string, int> _leases = new(StringComparer.Ordinal);
     private readonly NetworkProblems _problems = new();
@@ -29,18 +29,14 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     private readonly MonotonicClock _clock = new(time);
     private volatile string _problem = "";
 
-    /// <summary>The reason why containers cannot join a network, in one line. Empty if all networks work.</summary>
+    /// <summary>A one-line explanation of why containers cannot join a network, or an empty string if all networks are healthy.</summary>
     public string Problem => _problem;
 
-    /// <summary>
-    /// Creates the networks if they are missing. The networks exist at least until the lease is disposed, or as long as a container uses
-    /// them.
-    /// </summary>
+    /// <summary>Creates any missing networks. They are kept until the lease is disposed and no container uses them.</summary>
     /// <param name="networks">The networks. If there are none, the engine is not called.</param>
     /// <param name="nodeId">The node that owns the networks.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="TaskControllerException">Fatal: this engine cannot join networks of the cluster. The message contains the reason.
-    /// </exception>
+    /// <exception cref="TaskControllerException">Fatal: this engine cannot join cluster networks. The message explains why.</exception>
     public async Task<EngineNetworkLease> AcquireAsync(
         IReadOnlyList<ContainerNetwork> networks,
         string nodeId,
@@ -81,7 +77,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    /// <summary>Tries again to create the networks that failed.</summary>
+    /// <summary>Retries failed network creations.</summary>
     public async Task RetryAsync(string nodeId, CancellationToken cancellationToken)
     {
         IReadOnlyList<ContainerNetwork> due = [];
@@ -94,12 +90,12 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             }
             catch (TaskControllerException)
             {
-                // The problem continues, and the node still reports it.
+                // Still failing. AcquireAsync has already recorded the problem.
             }
         }
     }
 
-    /// <summary>Lets users' containers continue that are not running or not connected only because the node was not ready.</summary>
+    /// <summary>Reconnects or starts user containers that were left disconnected or stopped because the node was not ready.</summary>
     public async Task ContinueUsersAsync(
         string nodeId,
         string driver,
@@ -107,7 +103,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         CancellationToken cancellationToken
     )
     {
-        // The engine can have a network twice, and users' containers can be in both.
+        // A cluster network can map to two engine networks, and user containers can be on either.
         string[] names =
         [
             .. (await ListAsync(cancellationToken))
@@ -123,16 +119,16 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         await _users.StartAsync(driver, names, cancellationToken);
     }
 
-    /// <summary>Connects a container again that has lost its link to a network.</summary>
+    /// <summary>Reconnects a container that has lost its network interface.</summary>
     public Task RepairAsync(NetworkResponse network, string container, Func<bool> isDisconnected, CancellationToken cancellationToken) =>
         _users.RepairAsync(network, container, isDisconnected, cancellationToken);
 
-    /// <summary>Removes the networks of this node that no container uses.</summary>
+    /// <summary>Removes this node's unused networks.</summary>
     /// <param name="nodeId">The node that owns the networks.</param>
-    /// <param name="driver">The driver of the node.</param>
-    /// <param name="attachable">The networks for users: see <see cref="EngineNetworkPlanner.IsKept"/>.</param>
+    /// <param name="driver">The node's network driver.</param>
+    /// <param name="attachable">The attachable networks. See <see cref="EngineNetworkPlanner.IsKept"/>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The remaining networks of this node.</returns>
+    /// <returns>This node's remaining networks.</returns>
     public async Task<IReadOnlyList<NetworkResponse>> RemoveUnusedAsync(
         string nodeId,
         string driver,
@@ -150,7 +146,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             );
             foreach (NetworkResponse network in ownNetworks)
             {
-                // Users cannot join a network that the cluster no longer has, for example because the node has left the cluster.
+                // Disconnect user containers from networks that are no longer attachable, for example because the node left the cluster.
                 if (!EngineNetworkPlanner.IsAttachable(network, nodeId, attachable) && network.Driver == driver)
                 {
                     await _users.DisconnectAsync(network, onlyOfUsers: true, cancellationToken);
@@ -170,8 +166,8 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    /// <summary>Gets the ids of all endpoints in a network, with the ids of their containers.</summary>
-    /// <returns>The ids. The id of the container is empty until it has joined the network.</returns>
+    /// <summary>Lists a network's endpoints and their containers.</summary>
+    /// <returns>Pairs of endpoint and container IDs. The container ID is empty until the container has joined the network.</returns>
     public async Task<IReadOnlyList<(string Endpoint, string Container)>> GetEndpointsAsync(
         string networkId,
         CancellationToken cancellationToken
@@ -296,8 +292,8 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    // These are the networks that the node created under an earlier id. The engine rejects a new network with the same addresses. They
-    // transport nothing any longer, so users' containers lose nothing.
+    // Removes networks created under a former node ID, whose subnets would conflict with new ones. They no longer carry traffic, so
+    // disconnecting user containers is harmless.
     private async Task RemoveFormerAsync(string driver, string nodeId, List<NetworkResponse> existing, CancellationToken cancellationToken)
     {
         foreach (NetworkResponse former in existing.FindAll(e => e.Driver == driver && !EngineNetworkPlanner.IsOwn(e, nodeId)))
@@ -350,7 +346,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    // The driver of this node only works for an engine that shares its network with the node.
+    // The node's driver works only if the engine shares the node's network stack.
     private async Task CheckEngineAsync(ContainerNetwork network, CancellationToken cancellationToken)
     {
         if (!network.Driver.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal))
@@ -378,7 +374,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    // An engine removes a network although stopped containers use it. They could not start again.
+    // Check for stopped containers too. The engine would remove their network, leaving them unable to restart.
     private async Task<bool> TryRemoveAsync(NetworkResponse network, CancellationToken cancellationToken)
     {
         lock (_leases)
@@ -405,13 +401,13 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Forbidden)
         {
-            // A container has just ended, but it is still connected.
+            // A container has just exited but is still connected.
             return false;
         }
     }
 }
 
-/// <summary>Keeps networks in the engine while a container is created or started. Not thread-safe.</summary>
+/// <summary>Prevents engine networks from being removed while a container is being created or started. Not thread-safe.</summary>
 internal sealed class EngineNetworkLease(EngineNetworks owner) : IDisposable
 {
     private readonly List<ContainerNetwork> _networks = [];
@@ -429,28 +425,28 @@ internal sealed class EngineNetworkLease(EngineNetworks owner) : IDisposable
 }
 
 /// <summary>
-/// The networks that the engine could not create. The node reports them, and tries again, because the managers then prefer other nodes.
-/// Deterministic state machine. Not thread-safe.
+/// Tracks networks that the engine failed to create. The node must retry them itself, because managers prefer other nodes while it reports
+/// a problem. Deterministic. Not thread-safe.
 /// </summary>
 internal sealed class NetworkProblems
 {
-    // A network that no task needs any longer is not a problem. Otherwise the next attempt adds it again.
+    // Problems expire in case no task needs the network anymore. If one does, its next attempt records the problem again.
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(10);
 
     private readonly SortedDictionary<string, (ContainerNetwork Network, string Reason, DateTimeOffset Since)> _failed = new(
         StringComparer.Ordinal
     );
 
-    /// <summary>The first problem in one line. Empty if there is none.</summary>
+    /// <summary>A one-line description of the first problem, or an empty string if there is none.</summary>
     public string Text => _failed.Values.Select(static f => f.Reason).FirstOrDefault("");
 
-    /// <summary>The engine could not create a network.</summary>
+    /// <summary>Records a failure to create a network.</summary>
     public void Add(ContainerNetwork network, string reason, DateTimeOffset now) =>
         _failed[network.Id] = (network, reason, _failed.TryGetValue(network.Id, out var before) ? before.Since : now);
 
     public void Remove(string networkId) => _failed.Remove(networkId);
 
-    /// <summary>Gets the networks to try again.</summary>
+    /// <summary>Drops expired problems and returns the networks to retry.</summary>
     public IReadOnlyList<ContainerNetwork> GetDue(DateTimeOffset now)
     {
         foreach (string old in _failed.Where(f => now - f.Value.Since >= MaxAge).Select(static f => f.Key).ToArray())

@@ -5,20 +5,20 @@ using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Networks;
 
-/// <summary>A container that a node started under an earlier id.</summary>
+/// <summary>A container that the node started under a former ID.</summary>
 internal sealed record FormerContainer(string Id, string NodeId, string TaskId);
 
-/// <summary>Finds the containers that a node started under earlier ids. Pure functions.</summary>
+/// <summary>Pure functions that find containers left over from a node's former IDs.</summary>
 internal static class FormerContainers
 {
     /// <summary>
-    /// Finds the containers. An id belonged to this node if the engine has a container or a network with this id and the driver of the node.
-    /// Other nodes on the machine have other drivers.
+    /// Finds leftover containers. Each node on a machine has a unique driver, so any other node ID found on a container or network with
+    /// this driver is a former ID.
     /// </summary>
-    /// <param name="driver">The driver of the node.</param>
-    /// <param name="current">The current ids of the node.</param>
-    /// <param name="containers">The containers of the engine.</param>
-    /// <param name="networks">The networks of the engine.</param>
+    /// <param name="driver">The node's network driver.</param>
+    /// <param name="current">The node's current IDs.</param>
+    /// <param name="containers">The engine's containers.</param>
+    /// <param name="networks">The engine's networks.</param>
     public static IReadOnlyList<FormerContainer> Find(
         string driver,
         IReadOnlyCollection<string> current,

@@ -11,12 +11,12 @@ using NetworkSpec = Swarm.Api.NetworkSpec;
 namespace Swarm.Runtime.Docker.Networks;
 
 /// <summary>
-/// The networks of the cluster that exist on each node separately, for example with the driver <c>bridge</c>. The engine selects their
-/// addresses. Pure functions.
+/// Pure functions for node-local networks, such as <c>bridge</c> networks. They exist separately on each node, and the engine assigns their
+/// addresses.
 /// </summary>
 internal static class LocalNetworks
 {
-    /// <summary>Gets the networks of a task. The predefined networks are not included, because each engine has them.</summary>
+    /// <summary>Gets a task's node-local networks, excluding the predefined ones that every engine already has.</summary>
     public static IEnumerable<ContainerNetwork> Of(ClusterTask task) =>
         from attachment in task.Networks
         let network = attachment.Network
@@ -26,24 +26,24 @@ internal static class LocalNetworks
             Definition = network.Spec,
         };
 
-    /// <summary>Gets whether each engine has a network.</summary>
+    /// <summary>Returns whether a network is built into every engine.</summary>
     public static bool IsPredefined(Network network) =>
         network.Spec.Annotations?.Labels is { } labels
         && labels.TryGetValue(NetworkObjects.PredefinedLabel, out string value)
         && value == "true";
 
-    /// <summary>Adds the settings of the user to the parameters for a new network.</summary>
-    /// <param name="create">The parameters. They change.</param>
-    /// <param name="spec">The definition of the network.</param>
-    /// <param name="existing">All networks of the engine. One of them can contain the settings for this node.</param>
-    /// <exception cref="TaskControllerException">Fatal: the engine does not have the network with the settings.</exception>
+    /// <summary>Applies the user's settings to the network creation parameters.</summary>
+    /// <param name="create">The parameters to modify.</param>
+    /// <param name="spec">The network spec.</param>
+    /// <param name="existing">All of the engine's networks, including any config-only network that the spec references.</param>
+    /// <exception cref="TaskControllerException">Fatal: the referenced config-only network does not exist.</exception>
     public static void Complete(NetworksCreateParameters create, NetworkSpec spec, IReadOnlyCollection<NetworkResponse> existing)
     {
         create.EnableIPv4 = null;
         create.Internal = spec.Internal;
         if (spec.Network.Length > 0)
         {
-            // An engine rejects labels together with a reference to the settings. So the settings are copied.
+            // Copy the settings, because the engine does not allow labels together with ConfigFrom.
             NetworkResponse source = existing.FirstOrDefault(n => n.ConfigOnly && n.Name == spec.Network)
                 ?? throw new TaskControllerException(
                     $"the Docker Engine of this node has no settings named {spec.Network} for the network {create.Name}. "

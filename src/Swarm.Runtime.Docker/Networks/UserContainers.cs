@@ -12,24 +12,24 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Networks;
 
 /// <summary>
-/// The containers that users have attached to networks of the cluster. They stay there if the node creates the network again under another
-/// id, and if the engine starts before the node. Thread-safe.
+/// Keeps user-created containers attached to cluster networks, even if a network is recreated under a new ID or the engine starts before
+/// the node. Thread-safe.
 /// </summary>
 internal sealed class UserContainers(EngineAccess access, ILogger logger)
 {
     private readonly ConcurrentQueue<(string Network, string Container, EndpointSettings Endpoint)> _disconnected = new();
 
-    /// <summary>Disconnects the containers of a network. The engine then can remove the network.</summary>
-    /// <param name="onlyOfUsers">Whether the containers of tasks stay connected, and those that do not run.</param>
+    /// <summary>Disconnects a network's containers so that the network can be removed.</summary>
+    /// <param name="onlyOfUsers">True to leave task containers and stopped containers connected.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task DisconnectAsync(NetworkResponse network, bool onlyOfUsers, CancellationToken cancellationToken)
     {
-        // As in Docker, a container that does not run keeps its network. Otherwise, it would later start without one.
+        // As in Docker, a stopped container stays attached. Otherwise, it would later start without a network.
         string[] states = onlyOfUsers ? ["running", "paused"] : [];
         IList<ContainerListResponse> connected = await ListAsync([network.Name], states, cancellationToken);
         foreach (ContainerListResponse container in connected.Where(c => !onlyOfUsers || IsOfUser(c)))
         {
-            // The next network with this name can have other addresses.
+            // Keep only the aliases, since the replacement network may use different addresses.
             EndpointSettings endpoint = new()
             {
                 Aliases = GetEndpoint(await TryInspectAsync(container.ID, cancellationToken), network.Name)?.Aliases,
@@ -43,8 +43,8 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     }
 
     /// <summary>
-    /// Disconnects the stopped containers of users from a network, if no other containers use it. Then a new network can have its name, and the
-    /// containers join that one.
+    /// Disconnects stopped user containers if they are the only ones on a network, so that it can be replaced. They later join the
+    /// replacement.
     /// </summary>
     public async Task DisconnectStoppedAsync(NetworkResponse network, CancellationToken cancellationToken)
     {
@@ -58,15 +58,16 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     }
 
     /// <summary>
-    /// Connects a container again that has lost its link to a network. If this is not possible, the container of a task ends, so that the
-    /// managers replace the task.
+    /// Reconnects a container that has lost its network interface. If that fails for a task's container, kills it so that the managers
+    /// replace the task.
     /// </summary>
-    /// <param name="container">The id of the container.</param>
-    /// <param name="isDisconnected">Checks whether the link is outside of the container now.</param>
+    /// <param name="container">The container ID.</param>
+    /// <param name="isDisconnected">Checks whether the interface is still missing from the container.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task RepairAsync(NetworkResponse network, string container, Func<bool> isDisconnected, CancellationToken cancellationToken)
     {
-        // A container gets its links while it starts, and the engine responds only after the start. So the link is checked last.
+        // Check the interface last. A container receives its interfaces during startup, and the inspect call blocks until startup
+        // completes.
         ContainerInspectResponse found = await TryInspectAsync(container, cancellationToken);
         if (found?.State is not { Running: true } || GetEndpoint(found, network.Name) is not { } current || !isDisconnected())
         {
@@ -83,7 +84,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         {
             await DisconnectAsync(network.ID, container, cancellationToken);
 
-            // Later, the node would not find this container again. So the call also continues when the node stops.
+            // Not cancelable, because after a restart the node would not find the disconnected container.
             await ConnectAsync(network.ID, container, endpoint, CancellationToken.None);
             DockerLog.ContainerConnectedAgain(logger, container, network.Name);
         }
@@ -105,7 +106,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         }
     }
 
-    /// <summary>Connects the containers again that were disconnected from a network with this name.</summary>
+    /// <summary>Reconnects the containers that were disconnected from the named network.</summary>
     public async Task ReconnectAsync(string network, CancellationToken cancellationToken)
     {
         int left = _disconnected.Count;
@@ -125,7 +126,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             {
                 LogFailure(item.Container, network, e);
 
-                // For example, no manager responds, or the engine restarts. The next update tries again.
+                // The managers may be unreachable, or the engine may be restarting. Retry on the next update.
                 if (await IsMissingAsync(item.Container, network, cancellationToken))
                 {
                     _disconnected.Enqueue(item);
@@ -135,11 +136,10 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     }
 
     /// <summary>
-    /// Starts the containers that the engine could not start because the driver of the node did not respond. The engine itself does not try
-    /// again.
+    /// Starts containers that failed to start because the node's network driver was unavailable. The engine does not retry them.
     /// </summary>
-    /// <param name="driver">The driver of the node.</param>
-    /// <param name="networks">The names of the networks that users can join.</param>
+    /// <param name="driver">The node's network driver.</param>
+    /// <param name="networks">The names of the attachable networks.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task StartAsync(string driver, IReadOnlyCollection<string> networks, CancellationToken cancellationToken)
     {
@@ -164,12 +164,12 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             }
             catch (DockerApiException)
             {
-                // The user removes the container, or the reason is now in its state.
+                // Either the user is removing the container, or the error is now recorded in its state.
             }
         }
     }
 
-    /// <summary>Gets whether the engine tried to start a container without the driver, and the user wants the engine to start it.</summary>
+    /// <summary>Returns whether a container has a restart policy and failed to start because of the driver.</summary>
     public static bool IsWaitingFor(string driver, ContainerInspectResponse container) =>
         driver.Length > 0
         && container.State is { Running: false, Error: { } error }
@@ -202,7 +202,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             (e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message).TrimEnd('.')
         );
 
-    // An engine can disconnect containers that it cannot read.
+    // The engine can disconnect a container even if it cannot inspect it.
     private async Task<ContainerInspectResponse> TryInspectAsync(string container, CancellationToken cancellationToken)
     {
         try

@@ -25,7 +25,7 @@ internal static class ContainerPorts
                 continue;
             }
 
-            // The same port for IPv4 and IPv6 counts as one port.
+            // Report a port once even if it is bound for both IPv4 and IPv6.
             foreach (string host in (bindings ?? []).Select(static b => b.HostPort).Distinct(StringComparer.Ordinal))
             {
                 if (uint.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out uint published))
@@ -47,7 +47,7 @@ internal static class ContainerPorts
         return status.Ports.Count > 0 ? status : null;
     }
 
-    // A container port can be published several times. A port that the engine selected cannot belong to an entry with a fixed port.
+    // A container port can be published more than once. Match an engine-assigned host port to an entry that has no fixed port.
     private static string NameOf(ClusterTask task, uint target, PortConfig.Types.Protocol protocol, uint published)
     {
         List<PortConfig> entries = (task.Endpoint?.Ports ?? [])

@@ -8,7 +8,7 @@ using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Containers;
 
-/// <summary>Protects the files in the local volumes of a container.</summary>
+/// <summary>Guards against data loss in a container's local volumes.</summary>
 internal static class ContainerVolumes
 {
     private const string All = "*";
@@ -20,7 +20,7 @@ internal static class ContainerVolumes
     public static bool AreAllTemporary(ContainerInspectResponse? container) =>
         container?.Config?.Labels is { } labels && labels.TryGetValue(ContainerLabels.TemporaryVolumes, out string? paths) && paths == All;
 
-    /// <summary>Adds the labels that give a new volume its identity, and that mark the volumes without data.</summary>
+    /// <summary>Labels new volumes with their identity, and records which anonymous volumes are temporary.</summary>
     public static void Mark(ClusterTask task, CreateContainerParameters container)
     {
         IList<Mount> mounts = container.HostConfig?.Mounts ?? [];
@@ -35,7 +35,7 @@ internal static class ContainerVolumes
             }
         }
 
-        // The plan adds the volumes for copies of secrets after the mounts of the spec.
+        // Volumes for copied secrets follow the spec's mounts in the plan.
         string[] temporary =
             IsShortLived(task) || LocalVolumes.MayLoseData(task.ServiceAnnotations)
                 ? [All]
@@ -53,8 +53,8 @@ internal static class ContainerVolumes
         }
     }
 
-    /// <summary>Checks the volumes with the data of a task. The engine would silently create empty ones.</summary>
-    /// <exception cref="TaskControllerException">A volume is missing, or another one has its name.</exception>
+    /// <summary>Verifies that a task's data volumes still exist. The engine would otherwise silently create empty ones.</summary>
+    /// <exception cref="TaskControllerException">A volume is missing or has been replaced by another with the same name.</exception>
     public static async Task RequireExpectedAsync(ClusterTask task, EngineAccess access, CancellationToken stop)
     {
         foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
@@ -71,7 +71,7 @@ internal static class ContainerVolumes
         }
     }
 
-    /// <summary>Describes the volumes for the status of the task. Null if the engine cannot read them now.</summary>
+    /// <summary>Describes the volumes for the task status, or returns null if the engine cannot inspect them.</summary>
     public static async Task<string?> DescribeAsync(ContainerInspectResponse container, EngineAccess access, CancellationToken stop)
     {
         var named = new List<(string Name, string Identity)>();
@@ -91,7 +91,7 @@ internal static class ContainerVolumes
         return MountedVolumes.Format(named.Order(), GetUnnamed(container).Select(static m => m.Destination).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Finds the unnamed volumes that have files. If the engine cannot read one, it counts.</summary>
+    /// <summary>Finds the anonymous volumes that contain files. Unreadable volumes are assumed to contain some.</summary>
     public static async Task<List<MountPoint>> FindUnnamedWithFilesAsync(
         ContainerInspectResponse container,
         EngineAccess access,

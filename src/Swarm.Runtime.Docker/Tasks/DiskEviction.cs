@@ -19,7 +19,7 @@ internal sealed class DiskEviction
     private readonly HashSet<Layer> _layers = [];
     private bool _isSampling;
 
-    /// <summary>Watches a container until the result is disposed. Returns null if there is no need to.</summary>
+    /// <summary>Watches a container until the result is disposed. Returns null if the limit is disabled or enforced by quotas.</summary>
     public IDisposable? Watch(DockerServices services, string containerId, Func<string, Task> evict)
     {
         if (services.Options.SandboxDiskLimitBytes == 0 || services.Capabilities.EnforcesDiskLimits)

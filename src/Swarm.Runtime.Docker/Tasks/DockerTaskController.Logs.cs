@@ -10,7 +10,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker;
 
-/// <content>Reads the output of the container.</content>
+/// <content>Container log streaming.</content>
 internal sealed partial class DockerTaskController
 {
     private static readonly TimeSpan MaxStreamsApart = TimeSpan.FromMilliseconds(10);
@@ -44,8 +44,8 @@ internal sealed partial class DockerTaskController
         DateTimeOffset begun = services.Time.GetUtcNow();
         while (true)
         {
-            // The times of the last lines from earlier reads. Lines up to these times are skipped. During one read, times can go back
-            // between the two streams, so the values must not change.
+            // Skip lines that earlier reads delivered. Use a snapshot of their last timestamps, because timestamps can go backward between
+            // stdout and stderr during a read.
             var given = new Dictionary<LogStream, DateTimeOffset>(last);
             IAsyncEnumerable<TaskLogLine> reading = ContainerLog.ReadAsync(
                 services.Access,
@@ -93,7 +93,7 @@ internal sealed partial class DockerTaskController
         }
     }
 
-    // Starts a little before the last line, because the other stream can write a later line with an earlier time.
+    // Resume slightly before the last line, because the other stream may have logged a later line with an earlier timestamp.
     private static DateTimeOffset? Resume(Dictionary<LogStream, DateTimeOffset> last, LogSubscriptionOptions options)
     {
         if (last.Count == 0)
@@ -119,7 +119,7 @@ internal sealed partial class DockerTaskController
                 return false;
             }
 
-            // Without this exception, a reader that does not follow would accept an incomplete output as complete.
+            // Throw, so that a caller that is not following the log does not mistake truncated output for complete output.
             throw e as SwarmException ?? services.Access.CreateUnreachableError(e);
         }
         catch (DockerApiException e)

@@ -7,10 +7,10 @@ using Swarm.Runtime.Docker.Exec;
 
 namespace Swarm.Runtime.Docker;
 
-/// <content>Starts more programs in the container, and measures it.</content>
+/// <content>Exec sessions and resource usage.</content>
 internal sealed partial class DockerTaskController
 {
-    // A container of a version 1 cgroup has the first value, others have the second one.
+    // The statistic for reclaimable page cache in cgroup v1 and v2, respectively.
     private static readonly string[] _removableFiles = ["total_inactive_file", "inactive_file"];
 
     public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
@@ -37,7 +37,7 @@ internal sealed partial class DockerTaskController
             return null;
         }
 
-        // Without the second parameter, the engine measures twice and needs a second for it.
+        // Without OneShot, the engine takes two samples a second apart.
         var parameters = new ContainerStatsParameters { Stream = false, OneShot = true };
         var last = new LastValue();
         try
@@ -54,7 +54,7 @@ internal sealed partial class DockerTaskController
 
         if (last.Value is not { CPUStats.CPUUsage: { } processors, MemoryStats: { Usage: { } memory } details })
         {
-            // A container that does not run has no values.
+            // A stopped container has no statistics.
             return null;
         }
 

@@ -18,7 +18,7 @@ using PortStatus = Swarm.Api.PortStatus;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>Controls the container of one task. Reads all state from the engine, so a new controller can continue at any time.</summary>
+/// <summary>Controls a task's container. All state is read from the engine, so a new controller can take over at any time.</summary>
 internal sealed partial class DockerTaskController(ClusterTask task, ITaskDependencies dependencies, DockerServices services)
     : ITaskController,
         ITaskLogSource,
@@ -30,7 +30,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         IMountedVolumesSource,
         IPortStatusSource
 {
-    // A task that ends by itself within this time has ended early.
+    // A task that exits on its own within this time counts as an early exit.
     private static readonly TimeSpan MinRunWithData = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _closed = new();
@@ -40,7 +40,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private ClusterTask _task = task;
     private bool _isClosed;
 
-    // The reason why the container must stop. Empty if it is healthy.
+    // The health check failure that requires stopping the container, or empty if it is healthy.
     private string _unhealthy = "";
     private bool _hasEndedEarly;
     private bool _hasStartedContainer;
@@ -117,7 +117,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
                     if (_container.Id is not null)
                     {
-                        // The container existed after prepare.
+                        // The container existed after PrepareAsync, so if it is missing, it was removed.
                         ContainerExitStatus.ThrowIfGone(found, _container.Name);
                     }
 
@@ -140,7 +140,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                         await RequireProgramAsync(stop);
                     }
 
-                    // Somebody may have removed a network of the engine since the container was created.
+                    // A network may have been removed since the container was created.
                     using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
                     await services.Egress.EnforceAsync(_task, dependencies, stop);
                     _hasStartedContainer = true;
@@ -191,8 +191,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 if (end is not null && !ContainerExitStatus.HasEnded(end))
                 {
-                    // The agent can cancel this call and repeat it. Then the container must stop even if it is healthy again, because it gets no
-                    // new connections any longer.
+                    // Remember the failure in case the agent cancels and retries this call. A drained container gets no new connections, so
+                    // it must stop even if it recovers.
                     _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerExitStatus.UnhealthyText(end);
                     await dependencies.Networks.DrainAsync(_task, stop);
                     await StopAsync(stop);
@@ -249,7 +249,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, stop));
                 }
 
-                // A node with networks of the cluster removes all unused networks in the background.
+                // A node with cluster networking removes unused networks in the background instead.
                 if (services.NetworkSync.Driver.Length == 0 && LocalNetworks.Of(_task).Any())
                 {
                     await services.Networks.RemoveUnusedAsync(_task.NodeId, driver: "", new Dictionary<string, string>(), stop);
@@ -311,7 +311,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         CallAsync(
             async stop =>
             {
-                // A finished run needs no call, which could interrupt the collection of its files.
+                // Skip the engine call for a finished run, since it could interrupt file collection.
                 if (!(IsStandalone && _container.HasExited) && await _container.FindIdAsync(stop))
                 {
                     await _transfers.PreemptAsync(end(stop));
@@ -379,7 +379,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         }
     }
 
-    // A container is created in its first network. Engines before API 1.44 reject more. A stopped container ignores a repeated call.
+    // The container is created with only its first network, because engines before API 1.44 reject more. Connecting a stopped container is
+    // idempotent.
     private async Task ConnectAsync(IReadOnlyList<ContainerJoin> joins, CancellationToken stop)
     {
         foreach (ContainerJoin join in joins.Skip(1))
@@ -400,7 +401,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         ThrowIfEvicted();
         if (now is null || ContainerExitStatus.HasEnded(now))
         {
-            // Without a health check, the container may have ended already. Then the wait call reports its result.
+            // If a container without a health check has already exited, WaitAsync reports the result.
             if (now is null || now.State?.Health is { Status: not "none" and not "" and not null })
             {
                 _container.KeepStopped();
@@ -416,7 +417,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         }
     }
 
-    // Another container will replace a container that the engine cannot read. So this one must stop first.
+    // A container that the engine cannot inspect will be replaced, so stop it first.
     private async Task<ContainerInspectResponse?> StopIfUnreadableAsync(Task<ContainerInspectResponse?> read, CancellationToken stop)
     {
         try

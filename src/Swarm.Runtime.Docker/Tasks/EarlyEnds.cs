@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Docker;
 
-/// <summary>Remembers the tasks in a row that have ended soon after their start. Their unnamed volumes would fill the disk. Thread-safe.</summary>
+/// <summary>
+/// Tracks each service's consecutive early task exits, so that a crash loop cannot fill the disk with anonymous volumes. Thread-safe.
+/// </summary>
 internal sealed class EarlyEnds
 {
     private const int MaxKept = 3;
@@ -10,8 +12,8 @@ internal sealed class EarlyEnds
     private readonly Dictionary<string, HashSet<string>> _keptTasks = new(StringComparer.Ordinal);
     private readonly Lock _lock = new();
 
-    /// <summary>Notes the removal of a task. Another attempt to remove the same task does not count again.</summary>
-    /// <returns>Whether the node may keep its unnamed volumes.</returns>
+    /// <summary>Records a task's removal. Retries for the same task count only once.</summary>
+    /// <returns>True if the node may keep the task's anonymous volumes.</returns>
     public bool Add(string serviceId, string taskId, bool hasEndedEarly)
     {
         lock (_lock)

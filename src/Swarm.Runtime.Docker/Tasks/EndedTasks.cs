@@ -6,10 +6,10 @@ using Swarm.Core;
 namespace Swarm.Runtime.Docker;
 
 /// <summary>
-/// Keeps the containers of ended tasks stopped. A user can start such a container again, for example with <c>docker restart</c>. The
-/// managers have already replaced the task, so its container would be an additional replica. Thread-safe.
+/// Keeps the containers of finished tasks stopped. The managers have already replaced these tasks, so a container revived with <c>docker
+/// restart</c>, for example, would be an extra replica. Thread-safe.
 /// </summary>
-/// <param name="stopIfRunning">Stops a container if it runs. Returns true if it was running.</param>
+/// <param name="stopIfRunning">Stops a container if it is running, and returns whether it was.</param>
 internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> stopIfRunning, ILogger logger) : IAsyncDisposable
 {
     private readonly Lock _lock = new();
@@ -17,7 +17,7 @@ internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> sto
     private readonly HashSet<string> _taskIds = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _checks = new(StringComparer.Ordinal);
 
-    /// <summary>True if there are ended tasks whose containers were not removed.</summary>
+    /// <summary>Gets whether any finished task still has a container.</summary>
     public bool HasTasks
     {
         get
@@ -29,7 +29,7 @@ internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> sto
         }
     }
 
-    /// <summary>The task has ended. From now on, its container must not run.</summary>
+    /// <summary>Marks a task as finished, so that its container is kept stopped.</summary>
     public void Add(string taskId)
     {
         lock (_lock)
@@ -38,7 +38,7 @@ internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> sto
         }
     }
 
-    /// <summary>The container of the task was removed.</summary>
+    /// <summary>Stops tracking a task whose container has been removed.</summary>
     public void Remove(string taskId)
     {
         lock (_lock)
@@ -48,14 +48,16 @@ internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> sto
         }
     }
 
-    /// <summary>Stops a container in the background if it runs and its task has ended. Call this method if the container may run.</summary>
+    /// <summary>
+    /// Stops a running container in the background if its task has finished. Call this whenever the container may have started.
+    /// </summary>
     public void Check(string containerId, string taskId)
     {
         lock (_lock)
         {
             if (_taskIds.Contains(taskId) && !_stop.IsCancellationRequested)
             {
-                // The container can start again while an earlier check stops it. So each check reads the state of the container again.
+                // The container may restart while an earlier check is stopping it, so always queue a fresh check.
                 _checks[taskId] = CheckAsync(_checks.GetValueOrDefault(taskId, Task.CompletedTask), containerId, taskId, _stop.Token);
             }
         }
@@ -91,7 +93,7 @@ internal sealed class EndedTasks(Func<string, CancellationToken, Task<bool>> sto
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
-            // All containers are checked after the next connection to the engine.
+            // All containers are rechecked after reconnecting to the engine.
         }
         catch (DockerApiException e)
         {

@@ -5,7 +5,7 @@ using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>Finds out whether the disk of the engine is full. No call of the engine returns its free space. Thread-safe.</summary>
+/// <summary>Detects when the engine's disk is full, since the Engine API does not report free space. Thread-safe.</summary>
 internal sealed class EngineDisk
 {
     public const string Problem =
@@ -15,7 +15,7 @@ internal sealed class EngineDisk
 
     private volatile bool _hasFailed;
 
-    /// <summary>Notes the error of a task.</summary>
+    /// <summary>Records a task error if it indicates a full disk.</summary>
     public void OnError(string message)
     {
         if (EngineTexts.IsNoSpace(message))
@@ -31,12 +31,12 @@ internal sealed class EngineDisk
             return true;
         }
 
-        // A large image can fail on a disk that has space for other tasks.
+        // Confirm with a probe, since a large image can fail on a disk that still has room for other tasks.
         _hasFailed = _hasFailed && await CannotCreateAsync(nodeId, services, stop);
         return _hasFailed;
     }
 
-    // The folder is missing if the node runs in a container, or the engine in a virtual machine.
+    // The directory is not visible if the node runs in a container or the engine runs in a virtual machine.
     public static (long Free, long Total)? GetSpace(EngineAccess access, string? folder)
     {
         try

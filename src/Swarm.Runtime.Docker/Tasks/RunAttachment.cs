@@ -38,7 +38,9 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         };
     }
 
-    /// <summary>Connects right before the start. Also closes standard input, unless <see cref="RunInput"/> has some to send.</summary>
+    /// <summary>
+    /// Attaches just before the container starts. Also closes standard input, unless <see cref="RunInput"/> has data to send.
+    /// </summary>
     public async Task ConnectAsync()
     {
         if (_connection is null && !_isDetached)

@@ -10,12 +10,11 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Containers;
 
 /// <summary>
-/// The container of one task. Reads all state from the engine, so it also finds the container of an earlier run of this program. While the
-/// engine does not return the state of the container, methods that wait continue to wait. Only one call at a time may change the container.
-/// Other calls can read it meanwhile.
+/// Manages a task's container. All state is read from the engine, so the container is found again after a node restart. Waits continue
+/// while the engine cannot report that state. Mutating calls must not overlap, but reads can run concurrently.
 /// </summary>
-/// <param name="task">The task. Only its name, its ids and its volumes are used.</param>
-/// <param name="services">The engine.</param>
+/// <param name="task">The task. Only its name, IDs and volumes are used.</param>
+/// <param name="services">The executor's shared services.</param>
 internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 {
     private const int MaxNameConflictChecks = 100;
@@ -29,13 +28,13 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private readonly Lock _lock = new();
     private volatile ContainerInspectResponse? _lastState;
 
-    // The last reason why the engine could not read the container. Empty if it always could.
+    // The most recent inspection error, or empty if there has been none.
     private volatile string _unreadable = "";
 
-    // The time since when FindReadableAsync fails because of the container.
+    // When FindReadableAsync started failing to inspect this container.
     private long? _unreadableSince;
 
-    /// <summary>The id of the container. Null until the container was created or found.</summary>
+    /// <summary>The container ID, or null until the container is created or found.</summary>
     public string? Id { get; private set; }
 
     public string Name { get; } = ObjectNaming.GetName(task);
@@ -49,7 +48,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether this node has begun to remove the container.</summary>
     public bool IsBeingRemoved { get; private set; }
 
-    /// <summary>Gets the state that was last read. Null if none was, or if the container is gone.</summary>
+    /// <summary>Gets the last known state, or null if the container has not been inspected or is gone.</summary>
     public ContainerInspectResponse? LastState => _lastState;
 
     /// <summary>Gets whether the program is known to have exited.</summary>
@@ -59,17 +58,19 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     public bool WasInterrupted => _wasInterrupted && !_isStopped;
 
     /// <summary>Finds the container.</summary>
-    /// <returns>Its state. Null if it does not exist, or if the container with this name belongs to somebody else.</returns>
+    /// <returns>The container's state, or null if it does not exist or does not belong to this task.</returns>
     public async Task<ContainerInspectResponse?> FindAsync(CancellationToken stop)
     {
-        // The name needs only one request, also for a new controller.
+        // Looking up by name takes only one request, even for a new controller.
         ContainerInspectResponse? found = await InspectAsync(Id ?? Name, stop);
         return found is null ? null : Adopt(found);
     }
 
-    /// <summary>Finds the container, for a call that changes it. Callers try again after errors of the engine.</summary>
-    /// <returns>Its state. See <see cref="FindAsync"/>.</returns>
-    /// <exception cref="TaskControllerException">For several minutes, the engine could read other containers, but not this one.</exception>
+    /// <summary>Finds the container before modifying it. Callers retry on engine errors.</summary>
+    /// <returns>The container's state. See <see cref="FindAsync"/>.</returns>
+    /// <exception cref="TaskControllerException">
+    /// The engine has been unable to inspect this container for several minutes, although it can inspect others.
+    /// </exception>
     public async Task<ContainerInspectResponse?> FindReadableAsync(CancellationToken stop)
     {
         try
@@ -85,8 +86,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Finds the id of the container. Engines can list, stop and remove a container that they cannot read.</summary>
-    /// <returns>False if the container does not exist, or if the container with this name belongs to somebody else.</returns>
+    /// <summary>Finds the container ID even if inspection fails, since the engine can still list, stop and remove the container.</summary>
+    /// <returns>False if the container does not exist or does not belong to this task.</returns>
     public async Task<bool> FindIdAsync(CancellationToken stop)
     {
         try
@@ -106,7 +107,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Finds the container. Waits while the engine is not reachable.</summary>
+    /// <summary>Finds the container, retrying while the engine is unreachable.</summary>
     /// <exception cref="TaskExitException">The container does not exist.</exception>
     public async Task WaitFoundAsync(CancellationToken stop)
     {
@@ -126,12 +127,14 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Reads the container now and after each of its events, until a condition is true.</summary>
+    /// <summary>Inspects the container immediately and after each of its events, until a condition is met.</summary>
     /// <param name="isDone">The condition. Its argument is null if the container does not exist.</param>
-    /// <param name="stop">Ends the wait.</param>
-    /// <param name="mustRead">False to return null if the engine cannot read the container.</param>
-    /// <returns>The state for which the condition is true.</returns>
-    /// <exception cref="TaskControllerException">For several minutes, the engine could read other containers, but not this one.</exception>
+    /// <param name="stop">Cancels the wait.</param>
+    /// <param name="mustRead">False to return null if the engine cannot inspect the container.</param>
+    /// <returns>The state that met the condition.</returns>
+    /// <exception cref="TaskControllerException">
+    /// The engine has been unable to inspect this container for several minutes, although it can inspect others.
+    /// </exception>
     public async Task<ContainerInspectResponse?> WaitUntilAsync(
         Func<ContainerInspectResponse?, bool> isDone,
         CancellationToken stop,
@@ -167,8 +170,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Creates the container. Does nothing if an earlier call created it and its response was lost.</summary>
-    /// <exception cref="TaskControllerException">Another container has the name, or the volume with the data of the task is missing.</exception>
+    /// <summary>Creates the container, or adopts one created by an earlier call whose response was lost.</summary>
+    /// <exception cref="TaskControllerException">The container name is taken, or the task's data volume is missing.</exception>
     public async Task CreateAsync(CreateContainerParameters parameters, CancellationToken stop)
     {
         await ContainerVolumes.RequireExpectedAsync(task, services.Access, stop);
@@ -197,7 +200,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Starts the program of the container.</summary>
+    /// <summary>Starts the container.</summary>
     /// <exception cref="TaskExitException">The container was removed.</exception>
     public async Task StartAsync(RunAttachment? attachment, CancellationToken stop)
     {
@@ -216,7 +219,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         {
             attachment?.Detach();
 
-            // Engines return different errors if a container is removed while it starts. So the state of the container is checked.
+            // The error for a container that is removed while starting varies, so check its state instead.
             if (ContainerExitStatus.IsRemoved(await InspectAsync(Id!, stop)))
             {
                 throw ContainerExitStatus.Removed(Name);
@@ -232,7 +235,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Requests the program to end, and kills it after the grace period. Waits for its end.</summary>
+    /// <summary>Asks the container to stop, kills it after the grace period, and waits for it to exit.</summary>
     public async Task StopAsync(TimeSpan grace, CancellationToken stop)
     {
         _isStopped = true;
@@ -240,7 +243,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         await WaitEndedAsync(stop);
     }
 
-    /// <summary>Kills the program, and waits for its end.</summary>
+    /// <summary>Kills the container and waits for it to exit.</summary>
     public async Task KillAsync(CancellationToken stop)
     {
         _isStopped = true;
@@ -253,7 +256,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
         catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
         {
-            // The container does not run.
+            // The container is not running.
         }
         catch (DockerApiException e) when (EngineTexts.IsNotRunning(EngineAccess.GetMessage(e)))
         {
@@ -263,9 +266,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         await WaitEndedAsync(stop);
     }
 
-    /// <summary>Removes the container, in any state. Waits until it is gone.</summary>
-    /// <param name="mayHaveData">False to remove its unnamed volumes also if they have files.</param>
-    /// <param name="stop">Ends the wait.</param>
+    /// <summary>Force-removes the container and waits until it is gone.</summary>
+    /// <param name="mayHaveData">False to remove its anonymous volumes even if they contain files.</param>
+    /// <param name="stop">Cancels the wait.</param>
     public async Task RemoveAsync(bool mayHaveData, CancellationToken stop)
     {
         IsBeingRemoved = true;
@@ -282,19 +285,19 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         await WaitUntilAsync(static c => c is null, stop);
     }
 
-    /// <summary>Prevents that somebody starts the container again after its task has ended.</summary>
+    /// <summary>Ensures that the container stays stopped after its task has finished.</summary>
     public void KeepStopped()
     {
         services.Ended.Add(task.Id);
 
-        // This finds a container that was started again before its task was in the list. A standalone task has no replacement.
+        // Catch a restart that happened before the task was registered. A standalone task has no replacement to conflict with.
         if (!TaskSettings.IsStandalone(task))
         {
             services.Ended.Check(Id!, task.Id);
         }
     }
 
-    // An engine that cannot read its disk says nothing about the container. It may still run, so callers try again.
+    // An inspection error, such as a disk failure, does not mean that the container has stopped, so report it as retryable.
     private async Task<ContainerInspectResponse?> InspectAsync(string container, CancellationToken stop)
     {
         try
@@ -303,7 +306,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             ContainerInspectResponse? found = await services.InspectAsync(container, stop);
             lock (_lock)
             {
-                // Responses can overtake each other, but an exit is final.
+                // Responses can arrive out of order, but an exit is final.
                 if (found is null || (!HasExited && ContainerExitStatus.BelongsTo(found.Config?.Labels, task)))
                 {
                     _lastState = found;
@@ -319,7 +322,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
         catch (DockerApiException e)
         {
-            // Callers try again, so each reason is logged once.
+            // Callers retry, so log only when the reason changes.
             string reason = EngineAccess.GetMessage(e).TrimEnd('.');
             if (reason != _unreadable)
             {
@@ -331,7 +334,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    // Returns the time since when the engine responds, but cannot read the container. An engine that does not respond says nothing about it.
+    // Returns when inspection started failing, or null if the engine is unreachable, which says nothing about the container.
     private async Task<long?> CheckUnreadableAsync(SwarmException error, long? since, CancellationToken stop)
     {
         if (!IsUnreadable(error))
@@ -364,7 +367,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    // While the disk of an engine has errors, the engine can read no container, but all of them continue. This is no reason to end them.
+    // Disk errors can make inspection fail for every container while they all keep running. That is no reason to stop them.
     private async Task<bool> CanReadOthersAsync(CancellationToken stop)
     {
         try
@@ -379,7 +382,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 }
                 catch (DockerApiException)
                 {
-                    // The next container can be readable.
+                    // Try the next container.
                 }
             }
 
@@ -391,7 +394,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    // Engines respond to a request to stop or kill a container after its program has ended. So the container does not need to be readable.
+    // Stop and kill requests return only after the container exits, so an inspection failure can be ignored.
     private async Task WaitEndedAsync(CancellationToken stop)
     {
         await WaitUntilAsync(
@@ -402,14 +405,13 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         KeepStopped();
     }
 
-    // Either an earlier call created the container and its response was lost, or another program uses the name. An engine reserves the name
-    // before the container is visible, and releases it after the container is no longer visible. No event reports this, so the lookup is
-    // repeated.
+    // Either an earlier call created the container and its response was lost, or another client is using the name. The engine reserves a
+    // name before the container is visible and releases it after the container disappears. Neither raises an event, so poll.
     private async Task FindCreatedAsync(string rejection, CancellationToken stop)
     {
         for (int looks = 0; looks < MaxNameConflictChecks; looks++)
         {
-            // The container is read only once. After a second read, the executor could treat its own container as a foreign one.
+            // Decide from a single inspection. With two, a race could make our container look like someone else's.
             if (await InspectAsync(Name, stop) is { } there)
             {
                 _ = Adopt(there) ?? throw new TaskControllerException($"task {task.Id} cannot create its container: {rejection}");
@@ -425,7 +427,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         );
     }
 
-    // The labels show whether the container belongs to this task.
     private ContainerInspectResponse? Adopt(ContainerInspectResponse found)
     {
         if (!ContainerExitStatus.BelongsTo(found.Config?.Labels, task))

@@ -7,14 +7,14 @@ using Swarm.Runtime.Docker.Secrets;
 
 namespace Swarm.Runtime.Docker;
 
-/// <summary>Manages the files that containers of a node mount: secrets, configs and sockets. The engine must be able to access them.</summary>
+/// <summary>Manages the secrets, configs and sockets that a node's containers mount. The engine must be able to access them.</summary>
 internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets sockets)
 {
-    /// <summary>Gets the directory from which containers mount their files. Null if the engine cannot see the files of this machine.</summary>
+    /// <summary>Gets the host directory for mounted files, or null if the engine cannot access this machine's files.</summary>
     public string? DirectoryOf(string nodeId, EngineSession engine) =>
         OperatingSystem.IsLinux() && (given is not null || !engine.IsDesktop) ? DirectoryOf(nodeId) : null;
 
-    // Each node has its own directory, even if several nodes have the same option. So the cleanup of one node does not affect the others.
+    // Use a per-node subdirectory, so that nodes with the same SecretsDirectory do not delete each other's files.
     [SupportedOSPlatform("linux")]
     private string? DirectoryOf(string nodeId)
     {
@@ -51,7 +51,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
         sockets.Delete(taskId);
     }
 
-    /// <summary>Deletes the files of old tasks.</summary>
+    /// <summary>Deletes the files of unknown tasks.</summary>
     /// <exception cref="TaskControllerException">The files cannot be deleted.</exception>
     public void DeleteUnknown(string nodeId, Func<string, bool> isKnown)
     {
@@ -63,7 +63,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
         sockets.DeleteUnknown(isKnown);
     }
 
-    /// <summary>True if the task uses files. They are in memory, so they are lost after a restart of the machine.</summary>
+    /// <summary>Returns whether the task needs any of these files. They are stored in memory and do not survive a reboot.</summary>
     public bool IsNeeded(ClusterTask task) =>
         (task.Spec?.Container is { } spec && spec.Secrets.Count + spec.Configs.Count > 0) || sockets.IsNeeded(task);
 }

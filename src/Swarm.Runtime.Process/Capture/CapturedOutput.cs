@@ -27,7 +27,7 @@ internal sealed class CapturedOutput(string path, LogStream stream, long maxByte
 
     public bool IsTruncated => _length > maxBytes;
 
-    /// <summary>Gets why output was lost, or null.</summary>
+    /// <summary>Gets the reason output was lost, or null if none was.</summary>
     public string? Error { get; private set; }
 
     /// <summary>Opens the pipe. The caller disposes it once <see cref="IsClosed"/> is true.</summary>

@@ -29,7 +29,7 @@ internal sealed class CapturedProgram(TaskDirectory directory, TaskRecord record
     private string? _error;
     private bool _isDetached;
 
-    /// <summary>Completes when the program has started, or never will.</summary>
+    /// <summary>Completes when the program starts, or once it is certain not to.</summary>
     public Task Started => _started.Task;
 
     /// <summary>Completes when the program has exited and its output is saved, or when the executor is disposed.</summary>

@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>A command in a running task. It has a supervisor of its own, so it outlives the agent. Thread-safe.</summary>
+/// <summary>A command in a running task. It has a dedicated supervisor, so it can outlive the agent. Thread-safe.</summary>
 internal sealed class ProcessCommand(TaskDirectory directory, TaskRecord record, RunServices services) : ITaskCommand
 {
     public string Id => Path.GetFileName(directory.Root);
@@ -39,7 +39,7 @@ internal sealed class ProcessCommand(TaskDirectory directory, TaskRecord record,
     {
         if (!Capture.Finished.IsCompleted)
         {
-            // No process carries this marker, which leaves the supervisor's session and its descendants.
+            // No process carries this marker, so the tree covers only the supervisor's session and its descendants.
             var tree = new ProcessTree(directory.Root, null, services.Scanner);
             await tree.KillAsync(record.SupervisorPid, services.Options.KillTimeout, services.Time, cancellationToken);
             TaskProcesses.Signal(record, StopSignal.Continue);

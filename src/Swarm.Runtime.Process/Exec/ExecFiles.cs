@@ -6,7 +6,9 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>The terminal or the pipes for the input and output of a program. Closes everything that nobody has taken.</summary>
+/// <summary>
+/// Owns the terminal or pipes for a child process's standard streams. Disposing it closes any handles that have not been taken.
+/// </summary>
 internal sealed class ExecFiles : IDisposable
 {
     private readonly List<SafeFileHandle> _childEnds = [];
@@ -15,10 +17,10 @@ internal sealed class ExecFiles : IDisposable
 
     private ExecFiles() { }
 
-    /// <summary>The terminal that the program opens as its standard input, output and error output. Null for pipes.</summary>
+    /// <summary>The path of the terminal that the child opens as stdin, stdout and stderr, or null when using pipes.</summary>
     public string? TerminalPath { get; private set; }
 
-    /// <summary>The descriptors for the program, and their numbers in the program. Empty for a terminal.</summary>
+    /// <summary>Maps descriptors in this process to their numbers in the child. Empty when using a terminal.</summary>
     public IEnumerable<(int From, int To)> Descriptors =>
         _childEnds.Select(static (file, number) => ((int)file.DangerousGetHandle(), number));
 
@@ -46,7 +48,7 @@ internal sealed class ExecFiles : IDisposable
         }
     }
 
-    /// <summary>Returns the end for the input of the program. The caller closes it.</summary>
+    /// <summary>Transfers ownership of the stdin write handle to the caller.</summary>
     public SafeFileHandle TakeInput()
     {
         SafeFileHandle taken = _input!;
@@ -54,7 +56,7 @@ internal sealed class ExecFiles : IDisposable
         return taken;
     }
 
-    /// <summary>Returns the ends for the output of the program. A terminal has the same handle as the input. The caller closes them.</summary>
+    /// <summary>Transfers ownership of the output read handles to the caller. A terminal uses one handle for input and output.</summary>
     public IReadOnlyList<(SafeFileHandle File, LogStream Stream)> TakeOutputs()
     {
         List<(SafeFileHandle, LogStream)> taken = _outputs;
@@ -96,7 +98,7 @@ internal sealed class ExecFiles : IDisposable
 
         foreach (SafeFileHandle end in user is null ? [] : _childEnds)
         {
-            // Programs may open /dev/stdout again. This works only if the pipe belongs to their user.
+            // Programs may reopen /dev/stdout, which works only if their user owns the pipe.
             _ = LibC.fchown(end, user!.Uid, user.Gid);
         }
     }

@@ -7,20 +7,20 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>Starts a program in a running task. It gets the variables, cgroup and network of the task.</summary>
+/// <summary>Starts a process in a running task, with the task's environment, cgroup and network.</summary>
 internal static class ExecLauncher
 {
-    /// <summary>Starts a program.</summary>
-    /// <param name="task">The task, without templates.</param>
-    /// <param name="start">The request of the client.</param>
-    /// <param name="variables">The variables of the task that do not come from its specification.</param>
-    /// <param name="record">The stored record of the task.</param>
+    /// <summary>Starts the requested process.</summary>
+    /// <param name="task">The task, with its templates already expanded.</param>
+    /// <param name="start">The client's request.</param>
+    /// <param name="variables">Environment variables in addition to those in the task's spec.</param>
+    /// <param name="record">The task's persisted record.</param>
     /// <param name="directory">The task's directory.</param>
-    /// <param name="services">The shared objects of the executor.</param>
-    /// <param name="network">The network of the task. Null for the network of the machine.</param>
-    /// <returns>The running program.</returns>
-    /// <exception cref="TaskControllerException">The program cannot run on this node. The message contains the reason.</exception>
-    /// <exception cref="IOException">The start failed. No process runs.</exception>
+    /// <param name="services">The executor's shared services.</param>
+    /// <param name="network">The task's network namespace, or null for the host network.</param>
+    /// <returns>The running process.</returns>
+    /// <exception cref="TaskControllerException">The program cannot run on this node. The message explains why.</exception>
+    /// <exception cref="IOException">The launch failed. No process is left running.</exception>
     public static ProcessExec Launch(
         ClusterTask task,
         ExecStart start,
@@ -73,7 +73,7 @@ internal static class ExecLauncher
             var streams = new ExecStreams(pid, process, files.TakeInput(), files.TakeOutputs());
             var exec = new ProcessExec(pid, streams, files.TerminalPath is not null, services);
 
-            // The write can fail if the shell has ended. Then the program ends immediately.
+            // The write can fail if the shell has already exited, in which case the exec completes immediately.
             _ = LibC.Write(goWrite, SupervisorScript.Go);
             return exec;
         }
@@ -87,7 +87,7 @@ internal static class ExecLauncher
         }
     }
 
-    // The planner then applies the same rules and defaults as for the command of the task.
+    // Represents the exec as a task, so that the planner applies the same rules and defaults as for the main command.
     public static ClusterTask CreateTask(ClusterTask task, ExecStart start)
     {
         ProcessSpec spec = ProcessPlanner.ReadSpec(task).Clone();
@@ -109,11 +109,13 @@ internal static class ExecLauncher
 }
 
 /// <summary>
-/// The shell script that starts a program in a running task. It waits until the agent has added it to the cgroup of the task. Then it
-/// changes to the working directory and replaces itself with the program.
+/// The shell script that launches a program in a running task. It waits for the agent to add it to the task's cgroup, changes to the
+/// working directory, and execs the program.
 /// </summary>
-/// <remarks>Descriptor 9 is a pipe from the agent. If the agent closes it without the line "go", nothing is started. Descriptor 8 is the
-/// task's own directory, if the user of the program cannot enter the directories above it.</remarks>
+/// <remarks>
+/// Descriptor 9 is a pipe from the agent. If it closes without a "go" line, nothing is started. Descriptor 8 is the task's working
+/// directory, passed when the user cannot traverse its parent directories.
+/// </remarks>
 internal static class ExecScript
 {
     public const int GoDescriptor = 9;

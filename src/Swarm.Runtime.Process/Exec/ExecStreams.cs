@@ -7,8 +7,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// The input, the output and the end of one program. One thread waits for all of them, so callers never block. It reads output only for a
-/// waiting caller, so nothing is buffered here. Thread-safe.
+/// Handles a child process's standard streams and exit on a dedicated thread, so callers never block. Output is read only on demand and is
+/// not buffered. Thread-safe.
 /// </summary>
 internal sealed class ExecStreams
 {
@@ -17,7 +17,7 @@ internal sealed class ExecStreams
     // A pipe that is ready for writing accepts at least this number of bytes without blocking (PIPE_BUF).
     private const int MaxWriteBytes = 4096;
 
-    // The kernel can deliver the last output of a terminal a little after the end of the program.
+    // A terminal's final output can arrive shortly after the process exits.
     private const int LastOutputMilliseconds = 100;
 
     private const int FirstOutput = 3;
@@ -35,11 +35,11 @@ internal sealed class ExecStreams
     private (ReadOnlyMemory<byte> Data, TaskCompletionSource Done)? _writer;
     private bool _closed;
 
-    /// <summary>Starts to wait for the program.</summary>
-    /// <param name="pid">The process id of the program. It is a child of this process.</param>
-    /// <param name="process">The process descriptor of the program.</param>
-    /// <param name="input">The end for its input.</param>
-    /// <param name="outputs">The ends for its output. A terminal has the same handle as the input.</param>
+    /// <summary>Starts monitoring the process.</summary>
+    /// <param name="pid">The child's process ID.</param>
+    /// <param name="process">The child's pidfd.</param>
+    /// <param name="input">The write end of its standard input.</param>
+    /// <param name="outputs">The read ends of its output streams. A terminal uses one handle for input and output.</param>
     public ExecStreams(
         int pid,
         SafeFileHandle process,
@@ -55,10 +55,10 @@ internal sealed class ExecStreams
         new Thread(Loop) { IsBackground = true, Name = "swarm-exec" }.Start();
     }
 
-    /// <summary>Completes with the exit code when the program has ended.</summary>
+    /// <summary>Completes with the exit code when the process exits.</summary>
     public Task<int> Exit => _exit.Task;
 
-    /// <summary>Reads the next output. Returns null after the end.</summary>
+    /// <summary>Reads the next chunk of output, or returns null at the end of the stream.</summary>
     public async Task<ExecChunk?> ReadAsync(CancellationToken cancellationToken)
     {
         var reader = new TaskCompletionSource<ExecChunk?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -79,7 +79,7 @@ internal sealed class ExecStreams
         }
     }
 
-    /// <summary>Writes to the input. Completes when the bytes are written, or when the program no longer reads.</summary>
+    /// <summary>Writes to standard input. Completes when the data is written, the input is closed, or the process exits.</summary>
     public async Task WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -100,7 +100,7 @@ internal sealed class ExecStreams
         }
     }
 
-    /// <summary>Closes the input of a program without a terminal.</summary>
+    /// <summary>Closes standard input for a process that has no terminal.</summary>
     public void CloseInput()
     {
         lock (_lock)
@@ -109,7 +109,7 @@ internal sealed class ExecStreams
         }
     }
 
-    /// <summary>Changes the size of the terminal.</summary>
+    /// <summary>Resizes the terminal.</summary>
     public void Resize(ushort rows, ushort columns)
     {
         lock (_lock)
@@ -121,7 +121,7 @@ internal sealed class ExecStreams
         }
     }
 
-    /// <summary>Closes the input and output. The thread continues until the program has ended.</summary>
+    /// <summary>Closes the input and output. The thread keeps running until the process exits.</summary>
     public void Close()
     {
         lock (_lock)
@@ -136,7 +136,7 @@ internal sealed class ExecStreams
     {
         lock (_lock)
         {
-            // If the thread has already read something for this caller, the output must not get lost.
+            // Cancel only a pending read, so that output already read for this caller is not lost.
             if (_reader == reader)
             {
                 _reader = null;
@@ -171,7 +171,7 @@ internal sealed class ExecStreams
         }
         catch (Exception e)
         {
-            // On this thread, an exception would end the process. So the caller receives it.
+            // An unhandled exception on this thread would crash the process, so pass it to the caller.
             lock (_lock)
             {
                 _closed = true;
@@ -179,7 +179,7 @@ internal sealed class ExecStreams
                 CloseAll();
             }
 
-            // The caller still uses the other handles. Their finalizers close them.
+            // The caller may still use the other handles, so leave them to their finalizers.
             return;
         }
 
@@ -188,7 +188,7 @@ internal sealed class ExecStreams
         _wakeWrite.Dispose();
     }
 
-    // Returns false when the program has ended and its streams are closed.
+    // Returns false once the process has exited and its streams are closed.
     private bool Step(byte[] buffer)
     {
         LibC.PollFd[] descriptors;
@@ -204,7 +204,7 @@ internal sealed class ExecStreams
                 }
             }
 
-            // The kernel ignores negative numbers.
+            // poll(2) ignores negative descriptors.
             descriptors = new LibC.PollFd[FirstOutput + _outputs.Count];
             descriptors[0] = new LibC.PollFd { Fd = Number(_wakeRead), Events = Linux.POLLIN };
             descriptors[1] = new LibC.PollFd { Fd = _exit.Task.IsCompleted ? -1 : Number(_process), Events = Linux.POLLIN };
@@ -260,7 +260,7 @@ internal sealed class ExecStreams
 
         if (isLastOutputRead)
         {
-            // Other programs can still have the streams open, for example programs in the background.
+            // Do not wait for end-of-file, since background processes may still hold the streams open.
             EndOutput();
         }
 
@@ -284,7 +284,7 @@ internal sealed class ExecStreams
         }
         else if (count == 0 || !IsTemporary(Marshal.GetLastPInvokeError()))
         {
-            // A closed terminal returns an error instead of the end.
+            // Reading a closed terminal returns an error instead of end-of-file.
             _outputs.RemoveAt(index);
             CloseFile(file);
             if (_outputs.Count == 0)
@@ -343,7 +343,7 @@ internal sealed class ExecStreams
         EndInput();
     }
 
-    // A terminal has one handle for its input and its output. It stays open until both have ended.
+    // A terminal uses one handle for input and output, so keep it open until both are closed.
     private void CloseFile(SafeFileHandle? file)
     {
         if (file != _input && !_outputs.Exists(output => output.File == file))

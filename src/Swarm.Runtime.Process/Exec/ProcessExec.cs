@@ -3,11 +3,11 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>A program that was started in a running task.</summary>
-/// <param name="pid">The process id. It is also the id of the session of the program.</param>
-/// <param name="streams">The input and output.</param>
-/// <param name="hasTerminal">True if the program has a terminal.</param>
-/// <param name="services">The shared objects of the executor.</param>
+/// <summary>An exec session in a running task.</summary>
+/// <param name="pid">The process ID, which is also its session ID.</param>
+/// <param name="streams">The process's standard streams.</param>
+/// <param name="hasTerminal">True if the process has a terminal.</param>
+/// <param name="services">The executor's shared services.</param>
 internal sealed class ProcessExec(int pid, ExecStreams streams, bool hasTerminal, RunServices services) : ITaskExec
 {
     private const byte EndOfInput = 4;
@@ -53,7 +53,7 @@ internal sealed class ProcessExec(int pid, ExecStreams streams, bool hasTerminal
         streams.Close();
     }
 
-    // Programs that the program left in the background belong to the task. They end only if the program itself is stopped.
+    // Stops the whole session. If the process exits on its own instead, its background processes keep running as part of the task.
     private async Task StopAsync()
     {
         const int hangUp = 1;
@@ -64,7 +64,7 @@ internal sealed class ProcessExec(int pid, ExecStreams streams, bool hasTerminal
         }
         catch (TimeoutException)
         {
-            // The program ignores the signal.
+            // The process ignored SIGHUP.
         }
 
         long start = services.Time.GetTimestamp();
@@ -74,7 +74,7 @@ internal sealed class ProcessExec(int pid, ExecStreams streams, bool hasTerminal
         }
     }
 
-    // Returns false if no process of the session is left. The id of a session is not reused while it has processes.
+    // Returns false if the session has no processes left. A session ID is not reused while the session has members.
     private bool Signal(int signal)
     {
         List<ProcessEntry> processes = [.. ProcessTable.ReadAll().Where(entry => entry.Session == pid && !entry.IsDead)];

@@ -32,7 +32,7 @@ internal readonly record struct LineFileEntry(DateTimeOffset Time, char Kind, lo
 }
 
 /// <summary>
-/// Reads a <see cref="LineLog"/> file while it is written. Returns only complete lines. Can be called again to read new lines.
+/// Reads complete lines from a <see cref="LineLog"/> file that may still be growing. Each read resumes where the last one stopped.
 /// </summary>
 internal sealed class LineFileReader(string path) : IDisposable
 {
@@ -40,7 +40,7 @@ internal sealed class LineFileReader(string path) : IDisposable
 
     private readonly SafeFileHandle _file = File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
-    /// <summary>The end of the last complete line that was read, as a file offset.</summary>
+    /// <summary>The file offset just past the last complete line read.</summary>
     public long Position { get; private set; }
 
     public IEnumerable<TaskLogLine> ReadToEnd() => ReadEntries().SelectMany(static entry => entry.Lines());
@@ -50,7 +50,7 @@ internal sealed class LineFileReader(string path) : IDisposable
         int max = ChunkBytes;
         while (true)
         {
-            // The buffer is not larger than the available data, because readers that follow a log read only one or two lines at a time.
+            // Size the buffer to the available data, because following a log typically reads only a line or two at a time.
             int size = (int)Math.Min(max, RandomAccess.GetLength(_file) - Position);
             if (size <= 0)
             {
@@ -90,7 +90,7 @@ internal sealed class LineFileReader(string path) : IDisposable
                 yield break;
             }
 
-            // The line is longer than the chunk, so a larger chunk is needed. The length of lines is limited, so this loop ends.
+            // Grow the chunk if no complete entry fit. Line length is bounded, so this terminates.
             max = start == 0 ? max * 2 : ChunkBytes;
         }
     }

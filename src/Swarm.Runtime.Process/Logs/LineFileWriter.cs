@@ -19,10 +19,10 @@ internal sealed class LineFileWriter(string path) : IDisposable
     private int _count;
     private long? _written;
 
-    /// <summary>The length of the file after all pending lines are written, in bytes.</summary>
+    /// <summary>The file length in bytes, including pending lines.</summary>
     public long Length => (_written ??= LengthOnDisk()) + _count;
 
-    /// <summary>True if enough lines are pending for a write.</summary>
+    /// <summary>Gets whether the batch is large enough to flush.</summary>
     public bool IsFull => _count >= BatchBytes;
 
     /// <summary>Adds an entry.</summary>
@@ -51,9 +51,8 @@ internal sealed class LineFileWriter(string path) : IDisposable
     }
 
     /// <summary>Writes the pending lines.</summary>
-    /// <exception cref="IOException">The write failed. All pending lines are discarded, and none of them is in the file.</exception>
-    /// <exception cref="UnauthorizedAccessException">The write failed. All pending lines are discarded, and none of them is in the
-    /// file.</exception>
+    /// <exception cref="IOException">The write failed, and the entire batch was discarded.</exception>
+    /// <exception cref="UnauthorizedAccessException">The write failed, and the entire batch was discarded.</exception>
     public void Flush()
     {
         if (_count == 0)
@@ -80,7 +79,7 @@ internal sealed class LineFileWriter(string path) : IDisposable
         }
     }
 
-    /// <summary>Closes the file. The next write opens it again and appends to its current end.</summary>
+    /// <summary>Closes the file. The next write reopens it and appends.</summary>
     public void Dispose()
     {
         ReleaseBuffer();
@@ -115,7 +114,7 @@ internal sealed class LineFileWriter(string path) : IDisposable
         _count = 0;
     }
 
-    // If the disk is full, a part of the batch may already be in the file.
+    // Rolls back a partial write, which a full disk can leave behind.
     private void TruncateTo(long start)
     {
         try
@@ -127,7 +126,7 @@ internal sealed class LineFileWriter(string path) : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
-            // The next write overwrites this part.
+            // The next write overwrites the partial data.
         }
 
         _file?.Dispose();

@@ -44,20 +44,20 @@ internal sealed class LineLog : IDisposable
         _writer = new LineFileWriter(_current);
     }
 
-    /// <summary>The offset up to which standard output was read.</summary>
+    /// <summary>The offset up to which standard output has been consumed.</summary>
     public long StdoutOffset { get; private set; }
 
-    /// <summary>The offset up to which error output was read.</summary>
+    /// <summary>The offset up to which standard error has been consumed.</summary>
     public long StderrOffset { get; private set; }
 
-    /// <summary>The beginning of the last line of error output that is not empty, without control characters. Can be empty.</summary>
+    /// <summary>The start of the last non-empty stderr line, without control characters, or an empty string if there is none.</summary>
     public string LastError
     {
         get
         {
             lock (_lock)
             {
-                // The text can end within a character.
+                // Truncation may have split a UTF-8 sequence.
                 string text = Encoding.UTF8.GetString(_lastError, 0, _lastErrorLength).TrimEnd('\uFFFD');
                 return string.Concat(text.Select(static c => char.IsControl(c) ? ' ' : c)).Trim();
             }
@@ -67,7 +67,7 @@ internal sealed class LineLog : IDisposable
     private long OldestGeneration => _generation - _olderLengths.Count;
 
     /// <summary>Adds a line without its line break, or a block of verbatim output. Readers see it after <see cref="Flush"/>.</summary>
-    /// <exception cref="IOException">The write failed. Both offsets return to their values at the last successful write.</exception>
+    /// <exception cref="IOException">The write failed. Both offsets roll back to the last successful write.</exception>
     public void Append(DateTimeOffset time, LogStream stream, long offset, ReadOnlySpan<byte> data, bool isBlock = false)
     {
         lock (_lock)
@@ -108,7 +108,7 @@ internal sealed class LineLog : IDisposable
     }
 
     /// <summary>Makes the added lines visible to readers.</summary>
-    /// <exception cref="IOException">The write failed. Both offsets return to their values at the last successful write.</exception>
+    /// <exception cref="IOException">The write failed. Both offsets roll back to the last successful write.</exception>
     public void Flush()
     {
         lock (_lock)
@@ -128,7 +128,7 @@ internal sealed class LineLog : IDisposable
         }
     }
 
-    /// <summary>Marks the end of the output. Readers that follow the log end, and the file is closed.</summary>
+    /// <summary>Marks the end of the output, closes the file, and completes any reads that are following the log.</summary>
     public void Complete()
     {
         lock (_lock)
@@ -140,7 +140,7 @@ internal sealed class LineLog : IDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The writer of the lines has already called Flush and received this error.
+                // The producer has already seen this error when it called Flush.
             }
 
             _writer.Dispose();
@@ -151,7 +151,7 @@ internal sealed class LineLog : IDisposable
 
     public void Dispose() => Complete();
 
-    /// <summary>Reads the log, with the selected streams, start time and tail.</summary>
+    /// <summary>Reads the log, applying the stream, start time and tail filters.</summary>
     public async IAsyncEnumerable<TaskLogLine> ReadAsync(
         LogSubscriptionOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken
@@ -209,7 +209,7 @@ internal sealed class LineLog : IDisposable
         return LogSelection.Tail(options) is { } tail ? Last(lines, tail) : lines;
     }
 
-    // With a count of 0, the lines are still read, so that a reader that follows the log continues after them.
+    // Consume the lines even when the count is 0, so that following resumes after them.
     private static IEnumerable<TaskLogLine> Last(IEnumerable<TaskLogLine> lines, int count) =>
         count > 0 ? lines.TakeLast(count) : lines.Where(static _ => false);
 
@@ -265,7 +265,7 @@ internal sealed class LineLog : IDisposable
         AddOffsets(time);
     }
 
-    // Reads the offsets of the raw output, and removes an incomplete last line after a crash.
+    // Restores the raw output offsets, and truncates any partial line left by a crash.
     private void Recover()
     {
         string directory = Path.GetDirectoryName(_current)!;

@@ -10,16 +10,15 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// The raw output file of one stream. The task writes directly to this file, so it can also write while no agent runs. After lines were
-/// copied to the log, their space is released by punching a hole at the start of the file. This does not affect the writer. Some file
-/// systems do not support holes. There, the file is truncated when all its data was copied or when it is too large. Output that is written
-/// at that moment is lost. Holds no buffer while the task writes nothing.
+/// Copies one stream's raw output file to the log. The task writes directly to the file, so it can keep writing while the agent is down.
+/// Copied data is freed by hole punching, which does not affect the writer. On file systems without that feature, the file is truncated
+/// once it is fully copied or too large, losing any concurrent writes. Holds no buffer while idle.
 /// </summary>
 internal sealed class RawOutput(string path, LogStream stream, LineLog log, ProcessExecutorOptions options, TimeProvider time) : IDisposable
 {
     private const int ChunkBytes = 64 * 1024;
 
-    // Limits the work per visit, so that a task with much output does not delay the other tasks.
+    // Limits the work per call, so that a noisy task cannot starve the others.
     private const long BytesPerVisit = 4 * 1024 * 1024;
     private const long HoleBytes = 1024 * 1024;
     private const long BlockBytes = 4096;
@@ -37,7 +36,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
     /// Copies new output to the log. With <paramref name="last"/>, copies all remaining output, including an incomplete last line.
     /// </summary>
     /// <returns>True if output was copied.</returns>
-    /// <exception cref="IOException">The disk failed. The next call continues after the last line that was copied successfully.</exception>
+    /// <exception cref="IOException">A disk error occurred. The next call resumes after the last line that was copied.</exception>
     public bool CopyNewOutput(bool last)
     {
         long length = RandomAccess.GetLength(_file);
@@ -75,7 +74,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
     public void Dispose() => _file.Dispose();
 
-    // Skips output that the log could not keep anyway. A task may have written for days while no agent ran.
+    // Skips output that the log could not keep anyway. A task may have been writing for days while the agent was down.
     private long SkipBacklog(long offset, long length)
     {
         if (length - offset <= options.MaxLogBytes)

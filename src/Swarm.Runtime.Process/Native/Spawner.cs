@@ -9,15 +9,15 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Starts a program with posix_spawn, in its own session and with default signal handling. Can start it as another user and in another
-/// network.
+/// Starts a process with posix_spawn, in a new session with default signal handling, and optionally as another user or in another network
+/// namespace.
 /// </summary>
 /// <remarks>
-/// <para>No managed code runs between fork and exec. So this is safe in a program with many threads.</para>
-/// <para>To start a program as another user, a temporary thread sets its supplementary groups and its <em>real</em> user and group. Its
-/// effective user stays root. This works because the Linux kernel stores credentials for each thread. With POSIX_SPAWN_RESETIDS, the child
-/// uses its real ids as effective ids. After exec, the saved ids are the same. So the child has no privileges of root.</para>
-/// <para>Namespaces also belong to a thread. The child inherits those of the thread that starts it.</para>
+/// <para>No managed code runs between fork and exec, so this is safe in a multithreaded process.</para>
+/// <para>Linux stores credentials per thread. To switch users, a temporary thread sets its supplementary groups and its <em>real</em> user
+/// and group IDs, while its effective user remains root. POSIX_SPAWN_RESETIDS makes the real IDs effective in the child, and exec copies
+/// them to the saved IDs, so the child retains no root privileges.</para>
+/// <para>Namespaces are also per thread, and the child inherits them from the spawning thread.</para>
 /// </remarks>
 internal static unsafe class Spawner
 {
@@ -36,14 +36,14 @@ internal static unsafe class Spawner
     /// <param name="arguments">The path of the program and its arguments.</param>
     /// <param name="environment">The environment variables in the form NAME=VALUE.</param>
     /// <param name="descriptors">
-    /// The open descriptors of this process, and their numbers in the child. The numbers can overlap, and the order has no effect.
+    /// Maps descriptors in this process to their numbers in the child. The numbers may overlap, and order does not matter.
     /// </param>
-    /// <param name="user">The user that runs the program. Null uses the current user.</param>
-    /// <param name="network">The network of the program. Null uses the network of this process.</param>
-    /// <param name="terminal">The path of the terminal that the program opens as descriptors 0, 1 and 2. Null for none.</param>
-    /// <param name="cgroup">The cgroup to start in, if the system supports that. The caller must check whether it did.</param>
-    /// <returns>The process id.</returns>
-    /// <exception cref="IOException">The program could not be started. The message contains the reason.</exception>
+    /// <param name="user">The user to run as, or null for the current user.</param>
+    /// <param name="network">The network namespace to enter, or null to inherit the current one.</param>
+    /// <param name="terminal">The path of the terminal to open as descriptors 0, 1 and 2, or null for none.</param>
+    /// <param name="cgroup">The cgroup to start in, if the system supports it. The caller must verify that the process joined it.</param>
+    /// <returns>The process ID.</returns>
+    /// <exception cref="IOException">The program could not be started. The message explains why.</exception>
     public static int Start(
         IReadOnlyList<string> arguments,
         IReadOnlyList<string> environment,
@@ -89,13 +89,12 @@ internal static unsafe class Spawner
         thread.Start();
         thread.Join();
 
-        // The child changed its user while it shared the memory of this process. This made this process non-dumpable, so the flag is set
-        // again.
+        // Restore the dumpable flag, which the kernel clears when the child changes user while sharing our memory.
         _ = LibC.prctl(Linux.PR_SET_DUMPABLE, 1, 0, 0, 0);
         return failure is null ? pid : throw failure;
     }
 
-    // The thread ends after this method, so its credentials need no reset.
+    // Runs on a temporary thread, so the credentials never need to be restored.
     private static void SetThreadCredentials(UserAccount user)
     {
         uint[] groups = [.. user.Groups];
@@ -125,8 +124,8 @@ internal static unsafe class Spawner
         bool asOther
     )
     {
-        // Prevents the child from inheriting other open files of the application. Before Linux 5.11 this call fails, but .NET opens its
-        // own files with this flag anyway.
+        // Keep the child from inheriting the application's other descriptors. This call fails before Linux 5.11, but .NET opens its files
+        // with close-on-exec anyway.
         const nint first = 3,
             closeOnExec = 4;
         _ = LibC.syscall(Linux.SYS_close_range, first, unchecked((nint)uint.MaxValue), closeOnExec);
@@ -183,8 +182,8 @@ internal static unsafe class Spawner
         }
     }
 
-    // In this process, a descriptor can have a number that another descriptor gets in the child, for example if the program was started
-    // without a standard input. So the child first copies all descriptors to numbers that nothing else uses.
+    // A source descriptor can collide with another mapping's target, for example if this process started without stdin. To avoid
+    // overwriting it, the child first duplicates every source to an unused number.
     private static int AddFiles(byte* actions, IReadOnlyList<(int From, int To)> descriptors, string? terminal)
     {
         HashSet<int> used = [0, 1, 2, .. descriptors.Select(static d => d.From), .. descriptors.Select(static d => d.To)];
@@ -209,7 +208,7 @@ internal static unsafe class Spawner
         return errno;
     }
 
-    // The child starts its own session before it opens the terminal. So this terminal controls the session, and closing it ends the program.
+    // The child opens the terminal after setsid, making it the controlling terminal. Closing it then sends the child SIGHUP.
     private static int AddTerminal(byte* actions, string path)
     {
         int errno;

@@ -5,22 +5,21 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>Moves a thread into the network of a task, so that programs that it starts run there.</summary>
+/// <summary>Moves a thread into a task's network namespace, so that the processes it starts inherit that namespace.</summary>
 internal static class ThreadNetwork
 {
     private const string ResolvConf = "/etc/resolv.conf";
     private const string Namespaces = "/run/netns";
 
-    // With these sockets, the C library asks a service of the machine instead of the servers in resolv.conf (nss-resolve(8), nscd(8)). This
-    // service does not know the names of the task's networks.
+    // If these sockets exist, libc queries a local daemon instead of the servers in resolv.conf (nss-resolve(8), nscd(8)). That daemon
+    // cannot resolve names on the task's networks.
     private static readonly string[] s_resolvers = ["/run/systemd/resolve/io.systemd.Resolve", "/run/nscd/socket"];
 
     /// <summary>
-    /// Enters the network namespace of a task. The thread also gets its own list of mounts, in which the task's file replaces
-    /// <c>/etc/resolv.conf</c>, and hides other services that resolve names. Later mounts of the machine still appear in this list. The
-    /// thread must end afterwards.
+    /// Enters a task's network namespace. The thread also gets a new mount namespace, in which the task's file replaces
+    /// <c>/etc/resolv.conf</c> and other resolvers are hidden. Later host mounts still propagate into it. The thread must exit afterward.
     /// </summary>
-    /// <exception cref="IOException">The kernel rejected a step. The message contains the reason.</exception>
+    /// <exception cref="IOException">A system call failed.</exception>
     public static void Enter(TaskNamespace network)
     {
         using SafeFileHandle ns = LibC.TryOpen(network.Path, Linux.O_RDONLY);
@@ -30,8 +29,8 @@ internal static class ThreadNetwork
             "cannot create the list of mounts for the task"
         );
 
-        // The namespace of each task is a mount in this folder. Without this call, each task would get the mounts of all other tasks. With
-        // 1,000 tasks, these would be a million mounts. An error means that the folder has no mounts.
+        // Each task's namespace is a mount in this directory. Detach them, or every task would inherit them all: a million mounts for 1,000
+        // tasks. An error only means that nothing is mounted there.
         _ = LibC.umount2(Namespaces, LibC.MNT_DETACH);
         Check(
             LibC.mount(network.ResolvConf, ResolvConf, "none", Linux.MS_BIND, 0) == 0,
@@ -39,7 +38,7 @@ internal static class ThreadNetwork
         );
         foreach (string socket in s_resolvers.Where(File.Exists))
         {
-            // Nothing listens on a regular file, so the connection fails, and the C library uses resolv.conf.
+            // Connecting to a regular file fails, which makes libc fall back to resolv.conf.
             Check(LibC.mount(network.ResolvConf, socket, "none", Linux.MS_BIND, 0) == 0, $"cannot hide {socket} from the task");
         }
     }

@@ -7,9 +7,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// The file in which a task reports its ports. Each line has the format "NAME PROTOCOL TARGET [PUBLISHED]" or "PORT". The file belongs to
-/// the task's user, so its content is not trusted. Links are not followed, the size and the number of ports are limited, and invalid lines
-/// are ignored.
+/// The file in which a task reports its ports, one per line, as "NAME PROTOCOL TARGET [PUBLISHED]" or "PORT". The task's user owns the
+/// file, so it is untrusted: symlinks are not followed, the size and port count are capped, and invalid lines are ignored.
 /// </summary>
 internal sealed class PortFile(string path, int maxPorts)
 {
@@ -18,7 +17,7 @@ internal sealed class PortFile(string path, int maxPorts)
     private (DateTime Written, long Length) _seen;
     private string _text = "";
 
-    /// <summary>The ports of the last read. Null if there are none.</summary>
+    /// <summary>Gets the most recently read ports, or null if there are none.</summary>
     public PortStatus? Status { get; private set; }
 
     /// <summary>Reads the file if it has changed.</summary>
@@ -41,7 +40,7 @@ internal sealed class PortFile(string path, int maxPorts)
         _seen = now;
         string text = Read();
 
-        // A last line without a line break may be incomplete. It is used after the file did not change between two reads.
+        // An unterminated last line may be partially written. Accept it only once the file is unchanged between two reads.
         string whole = text.EndsWith('\n') || settled ? text : text[..(text.LastIndexOf('\n') + 1)];
         if (whole == _text)
         {

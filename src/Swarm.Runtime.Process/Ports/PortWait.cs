@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Process;
 
-/// <summary>Waits until a task listens on a port.</summary>
+/// <summary>Waits for a task to start listening on a port.</summary>
 internal static class PortWait
 {
-    /// <summary>Waits until a task has reported a port, or until its command has ended.</summary>
-    /// <param name="run">The processes of the task. The command was started.</param>
+    /// <summary>Waits until a task reports a port or its command exits.</summary>
+    /// <param name="run">The task's processes. The command must already have been started.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>Completes when the task can get connections, or never will.</returns>
+    /// <returns>A task that completes when a port is reported or the command exits.</returns>
     /// <exception cref="TaskControllerException">Closed: the executor was disposed.</exception>
     public static async Task WaitAsync(ProcessRun run, CancellationToken cancellationToken)
     {
@@ -18,7 +18,7 @@ internal static class PortWait
         run.StatusChanged += OnChanged;
         try
         {
-            // A new source is set before each check, so no change between the check and the wait is missed.
+            // Replace the completion source before each check, so that a change between the check and the wait is not missed.
             while (run.PortStatus is null && run.IsRunning && !ended.IsCompleted)
             {
                 await Task.WhenAny(changed.Task, ended);

@@ -10,9 +10,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>
-/// Writes secrets and configs of tasks to files that only the task's user can read. Uses a memory file system if one is available.
-/// </summary>
+/// <summary>Writes a task's secrets and configs to files that only the task's user can read, on a tmpfs if one is available.</summary>
 internal sealed class DependencyFiles(ProcessExecutorOptions options)
 {
     private const UnixFileMode ReadOnlyDirectory = UnixFileMode.UserRead | UnixFileMode.UserExecute;
@@ -30,9 +28,10 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
 
     public static string Configs(string directory) => Path.Combine(directory, ConfigsName);
 
-    /// <summary>Writes the files of a task. Deletes old files first.</summary>
-    /// <exception cref="TaskControllerException">A secret or config of the task is missing on this node, or its name is not a valid file
-    /// name.</exception>
+    /// <summary>Writes a task's files, replacing any existing ones.</summary>
+    /// <exception cref="TaskControllerException">
+    /// A referenced secret or config is missing on this node, or its name is not a valid file name.
+    /// </exception>
     public void Write(string directory, ClusterTask task, ITaskDependencies dependencies, UserAccount? user)
     {
         (string Name, ByteString Data)[] secrets = Name(
@@ -59,7 +58,7 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
         }
     }
 
-    /// <summary>Deletes the files of unknown tasks. Does nothing if other programs may use the directory, too.</summary>
+    /// <summary>Deletes the files of unknown tasks. Skips a user-configured directory, which other applications may share.</summary>
     public void DeleteUnknown(IReadOnlySet<string> knownTaskIds)
     {
         if (_memory is null || !Directory.Exists(_memory))
@@ -73,8 +72,8 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
         }
     }
 
-    // All versions of a secret or config have the same file name, so that a program finds the next version. A task that uses several versions
-    // at once finds each of them under its own name.
+    // All versions of a secret or config share a file name, so the path is stable across rotations. If a task references several versions,
+    // each gets its full versioned name.
     private static (string Name, ByteString Data)[] Name(IEnumerable<(Annotations? Annotations, ByteString Data)> files) =>
         [
             .. files
@@ -86,7 +85,7 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
                 ),
         ];
 
-    // The lock prevents the deletion of the empty directory in memory before the directory of the task exists.
+    // The lock keeps Delete from removing the empty tmpfs parent before the task's directory is created in it.
     private DirectoryHandle Create(string directory)
     {
         lock (_lock)
@@ -120,7 +119,7 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
         directory.SetOwner(user?.Uid, user?.Gid);
     }
 
-    // Each state directory has its own location, so that several agents on one machine do not conflict.
+    // The path is derived from the state directory so that agents on the same machine do not collide.
     private static string? FindMemoryFileSystem(string stateDirectory)
     {
         string digest = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(stateDirectory))))[..16];
@@ -130,8 +129,8 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
             .FirstOrDefault(static path => TryCreatePrivate(path) && DeleteIfEmpty(path));
     }
 
-    // Every user can write to the parent directory, so another user may have created this path.
-    // Only a directory that belongs to this user, and that no other user can write to, is used.
+    // The parent may be world-writable, so another user could have created this path. Accept it only if we own it and no one else can write
+    // to it.
     private static bool TryCreatePrivate(string path)
     {
         try
@@ -145,7 +144,7 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
         }
     }
 
-    // The directory is created again when it is needed. So an agent without secrets leaves no empty directory.
+    // The directory is recreated on demand, so an agent with no secrets leaves nothing behind.
     private static bool DeleteIfEmpty(string path)
     {
         if (!Directory.EnumerateFileSystemEntries(path).Any())

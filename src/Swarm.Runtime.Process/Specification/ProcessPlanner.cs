@@ -12,19 +12,21 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Validates the specification of a task and resolves its names on this node. Each error is one line for the author of the specification.
+/// Validates a task specification and resolves its command, user and directory on this node. Errors are one-line messages addressed to the
+/// specification's author.
 /// </summary>
 internal static partial class ProcessPlanner
 {
-    /// <summary>The variable with the task id. A specification cannot set it.</summary>
+    /// <summary>The environment variable that holds the task ID. A specification cannot set it.</summary>
     public const string TaskIdVariable = "SWARM_TASK_ID";
 
     /// <summary>
-    /// The variable with the task's own directory. The executor uses it to find the processes of a task. A specification cannot set it.
+    /// The environment variable that holds the task's work directory. The executor uses it to identify the task's processes, so a
+    /// specification cannot set it.
     /// </summary>
     public const string TaskDirectoryVariable = "SWARM_TASK_DIR";
 
-    // The value of MAX_ARG_STRLEN in Linux, including the final NUL character.
+    // Linux's MAX_ARG_STRLEN, which includes the terminating NUL.
     private const int MaxTextBytes = 128 * 1024;
 
     private const UnixFileMode AnyExecute = UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
@@ -49,8 +51,8 @@ internal static partial class ProcessPlanner
     }
 
     /// <summary>
-    /// Whether a task runs as the user of its service, because neither its specification nor the options select a user. If its working
-    /// directory belongs to <c>nobody</c>, the task runs as <c>nobody</c>, so that it can use its files.
+    /// Determines whether a task should run as a per-service user because neither its specification nor the options name one. A task whose
+    /// working directory is owned by <c>nobody</c> runs as <c>nobody</c> instead, so that it can access those files.
     /// </summary>
     public static bool NeedsServiceUser(ClusterTask task, ProcessExecutorOptions options) =>
         LibC.IsRoot
@@ -58,12 +60,12 @@ internal static partial class ProcessPlanner
         && ReadSpec(task) is { User.Length: 0, Dir: var directory }
         && !(Directory.Exists(directory) && FileStatus.Get(directory, followLink: true).User == UserAccount.FindNobody().Uid);
 
-    /// <summary>Creates the plan.</summary>
+    /// <summary>Validates a task and builds its launch plan.</summary>
     /// <param name="task">The task, with its templates expanded.</param>
     /// <param name="options">The executor's options.</param>
-    /// <param name="own">The user of its service. Null if the task has no such user.</param>
-    /// <param name="work">The task's own directory. Null until the task is prepared.</param>
-    /// <exception cref="TaskControllerException">The task cannot run on this node. The message contains the reason.</exception>
+    /// <param name="own">The per-service user, or null if the task has none.</param>
+    /// <param name="work">The task's work directory, or null until the task is prepared.</param>
+    /// <exception cref="TaskControllerException">The task cannot run on this node.</exception>
     public static ProcessPlan Plan(ClusterTask task, ProcessExecutorOptions options, UserAccount? own, string? work = null)
     {
         ProcessSpec spec = ReadSpec(task);
@@ -107,10 +109,10 @@ internal static partial class ProcessPlanner
         }
     }
 
-    /// <summary>Finds the user that runs a task.</summary>
-    /// <param name="text">The user of the specification. Empty uses the default user of the options.</param>
-    /// <returns>The user, or null for the user of this program.</returns>
-    /// <exception cref="TaskControllerException">The user does not exist, or this program cannot start processes as this user.</exception>
+    /// <summary>Resolves the user that a task runs as.</summary>
+    /// <param name="text">The user named in the specification, or an empty string for the configured default.</param>
+    /// <returns>The user, or null to run as the current user.</returns>
+    /// <exception cref="TaskControllerException">The user does not exist, or the agent lacks permission to switch to it.</exception>
     public static UserAccount? ResolveUser(string text, ProcessExecutorOptions options)
     {
         text = text.Length > 0 ? text : options.DefaultUser;
@@ -150,7 +152,7 @@ internal static partial class ProcessPlanner
         Require(command.Length > 0, "the specification contains no command");
         if (command.IndexOf('/') > 0 && directory is null && work is not null)
         {
-            // The path stays relative, because the user may not be able to enter the directories above its own.
+            // Keep the path relative, because the user may not be able to traverse the parent directories.
             FileStatus file = FileStatus.Get(Path.Combine(work, command), followLink: true);
             Require(file.Kind != FileKind.None, $"command not found: {command}");
             Require(file.Kind == FileKind.Regular && (file.Mode & AnyExecute) != 0, $"command is not executable: {command}");
@@ -209,11 +211,11 @@ internal static partial class ProcessPlanner
             && (user is null ? LibC.access(path, execute) == 0 : FindInaccessiblePart(user, path) is null);
     }
 
-    /// <summary>Whether the task's user can enter a directory. Null means the user of the agent.</summary>
+    /// <summary>Determines whether a user can enter a directory. A null user means the agent's user.</summary>
     public static bool CanAccess(string directory, UserAccount? user) => user is null || FindInaccessiblePart(user, directory) is null;
 
     /// <summary>Checks that the task's user can access a directory.</summary>
-    /// <exception cref="TaskControllerException">The user has no access. The message contains the closed directory.</exception>
+    /// <exception cref="TaskControllerException">Access is denied. The message names the inaccessible directory.</exception>
     public static void CheckAccess(string directory, UserAccount? user)
     {
         if (user is not null && FindInaccessiblePart(user, directory) is { } closed)
@@ -226,7 +228,7 @@ internal static partial class ProcessPlanner
         }
     }
 
-    // Finds the first part of the path that the user cannot enter or execute.
+    // Walks up the path and returns the first component on which the user lacks execute permission.
     private static string? FindInaccessiblePart(UserAccount user, string path)
     {
         for (string? part = user.Uid == 0 ? null : path; part is not null; part = Path.GetDirectoryName(part))
@@ -252,16 +254,16 @@ internal static partial class ProcessPlanner
     private static partial Regex VariableName();
 }
 
-/// <summary>The validated specification of a task, with all names resolved.</summary>
-/// <param name="Program">The path of the program.</param>
-/// <param name="Arguments">The arguments, without the program.</param>
+/// <summary>A validated task specification with its command, user and directory resolved.</summary>
+/// <param name="Program">The path to the executable.</param>
+/// <param name="Arguments">The arguments, excluding the program name.</param>
 /// <param name="Environment">The variables from the specification, in the form NAME=VALUE.</param>
-/// <param name="WorkingDirectory">The absolute path. Null uses the task's own directory.</param>
-/// <param name="User">The user that runs the process. Null uses the agent's user.</param>
-/// <param name="StopSignal">The number of the signal that requests the process to stop.</param>
-/// <param name="StopGrace">The maximum time for the process to end after the stop signal.</param>
-/// <param name="MemoryLimit">The memory limit in bytes. 0 means no limit.</param>
-/// <param name="NanoCpuLimit">The CPU limit in billionths of a core. 0 means no limit.</param>
+/// <param name="WorkingDirectory">The absolute path, or null to use the task's work directory.</param>
+/// <param name="User">The user to run as, or null for the agent's user.</param>
+/// <param name="StopSignal">The signal number used to request a graceful stop.</param>
+/// <param name="StopGrace">How long the process has to exit after the stop signal.</param>
+/// <param name="MemoryLimit">The memory limit in bytes, or 0 for no limit.</param>
+/// <param name="NanoCpuLimit">The CPU limit in billionths of a core, or 0 for no limit.</param>
 internal sealed record ProcessPlan(
     string Program,
     IReadOnlyList<string> Arguments,

@@ -8,12 +8,12 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Expands the templates of a process: the values of environment variables, and the working directory. Arguments are not templates, because
-/// many programs use braces themselves. The same rule applies to containers.
+/// Expands templates in a process's environment values and working directory. As with containers, arguments are not expanded, because many
+/// programs give braces a meaning of their own.
 /// </summary>
 internal static class ProcessTemplates
 {
-    /// <summary>Gets the task without templates.</summary>
+    /// <summary>Returns the task with its templates expanded.</summary>
     /// <exception cref="TaskControllerException">A template is invalid or not supported.</exception>
     public static ClusterTask Expand(ClusterTask task, ProcessSpec spec, NodeDescription node, TemplatedDependencies dependencies)
     {

@@ -12,19 +12,19 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Gives each service its own user id. So the kernel protects its processes and files from the tasks of other services. These users have no
-/// account. Thread-safe.
+/// Assigns each service a dedicated UID, with no account, so that the kernel isolates its processes and files from other services. This
+/// type is thread-safe.
 /// </summary>
 /// <remarks>
-/// The id is a hash of the name of the service and of the state directory. So a service keeps its id after an update, after a restart of the
-/// machine, and usually on other nodes. If the id is in use, the next hash is tried, as systemd does for <c>DynamicUser</c>.
+/// The UID is a hash of the service name and the state directory, so it is stable across updates, reboots and usually nodes. On a
+/// collision, the next hash is tried, as systemd does for <c>DynamicUser</c>.
 /// </remarks>
 internal sealed class ServiceUsers
 {
-    // systemd, SSSD and the tools for containers assign no ids in this range.
+    // systemd, SSSD and container tools do not allocate IDs in this range.
     private static readonly UserRange s_usual = new(0x7800_0000, 0x0700_0000);
 
-    // A container often has only the first 65,536 ids. Few accounts have ids in this range.
+    // Fallback for containers, which often map only the first 65,536 IDs. Few accounts use this range.
     private static readonly UserRange s_small = new(30_000, 30_000);
 
     private readonly Lock _lock = new();
@@ -33,7 +33,7 @@ internal sealed class ServiceUsers
     private readonly string _tasksDirectory;
     private readonly UserRange? _range;
 
-    /// <summary>Reads the users of the tasks that an earlier agent left.</summary>
+    /// <summary>Restores the user reservations of tasks left by a previous agent.</summary>
     public ServiceUsers(string tasksDirectory, ILogger logger)
     {
         _tasksDirectory = tasksDirectory;
@@ -54,14 +54,14 @@ internal sealed class ServiceUsers
         }
     }
 
-    /// <summary>Selects the ids that this machine or container has. Null if it has too few.</summary>
+    /// <summary>Returns an ID range that is fully mapped on this machine or container, or null if there is none.</summary>
     /// <param name="users">The content of <c>/proc/self/uid_map</c>.</param>
     /// <param name="groups">The content of <c>/proc/self/gid_map</c>.</param>
     public static UserRange? SelectRange(string users, string groups) =>
         new UserRange?[] { s_usual, s_small }.FirstOrDefault(range => range!.Value.IsIn(users) && range.Value.IsIn(groups));
 
-    /// <summary>Reserves the user of a task, until <see cref="Release"/>.</summary>
-    /// <exception cref="TaskControllerException">This machine has no free user id.</exception>
+    /// <summary>Reserves a user for a task until <see cref="Release"/> is called.</summary>
+    /// <exception cref="TaskControllerException">No UID is available on this machine.</exception>
     public ServiceUser Reserve(ClusterTask task)
     {
         const int maxAttempts = 1000;
@@ -71,7 +71,7 @@ internal sealed class ServiceUsers
                     + "a user for all tasks of this node with 'swarmd --process-user USER'"
             );
 
-        // A task without a service has its own user.
+        // A standalone task gets a dedicated user.
         string service =
             !TaskSettings.IsStandalone(task) && task.ServiceAnnotations?.Name is { Length: > 0 } name
                 ? name
@@ -92,16 +92,16 @@ internal sealed class ServiceUsers
     }
 
     /// <summary>
-    /// Reserves the user of a task with cluster volumes. A new volume belongs to the first service that uses it. Other services that use the
-    /// volume later get the same user, because its files stay.
+    /// Reserves a user for a task that mounts cluster volumes. A new volume is owned by the first service to use it. Services that mount it
+    /// later get the same user, so that they can access the existing files.
     /// </summary>
-    /// <param name="volumes">The paths of the volumes.</param>
-    /// <param name="cancellationToken">Cancels the call. It has no effect while the storage does not respond.</param>
-    /// <returns>The user. Null if a volume has files of other users, for example of <c>nobody</c>.</returns>
+    /// <param name="volumes">The volume paths.</param>
+    /// <param name="cancellationToken">Cancels the call. Cannot interrupt I/O on unresponsive storage.</param>
+    /// <returns>The user, or null if a volume belongs to a non-service user such as <c>nobody</c> or its owner cannot be changed.</returns>
     /// <exception cref="TaskControllerException">The volumes belong to different users.</exception>
     public ServiceUser? Reserve(ClusterTask task, IReadOnlyList<string> volumes, CancellationToken cancellationToken = default)
     {
-        // Storage that does not respond must only delay its own tasks. So this first access needs no lock.
+        // Probe the volumes outside the lock, so that unresponsive storage blocks only the tasks that use it.
         _ = volumes.Count(IsNew);
         cancellationToken.ThrowIfCancellationRequested();
         lock (_volumeLock)
@@ -124,7 +124,7 @@ internal sealed class ServiceUsers
             ServiceUser user = owners is [{ } owner] ? new ServiceUser(owner, $"owner {owner}") : Reserve(task);
             if (!isNew[true].All(path => SetOwner(path, user.Id)))
             {
-                // Some network storage does not allow this. Then the next task could not use the files of this user.
+                // Some network storage rejects chown. Give up the service user, or the next task could not access its files.
                 _ = isNew[true].Count(static path => SetOwner(path, 0));
                 Release(task.Id);
                 return null;
@@ -138,7 +138,7 @@ internal sealed class ServiceUsers
         }
     }
 
-    /// <summary>Releases the user of a task. Call this method after all processes and files of the task are removed.</summary>
+    /// <summary>Releases a task's user. Call only after all of the task's processes and files are gone.</summary>
     public void Release(string taskId)
     {
         lock (_lock)
@@ -147,10 +147,10 @@ internal sealed class ServiceUsers
         }
     }
 
-    // A kernel without user namespaces has no such file.
+    // The file is missing if the kernel does not support user namespaces.
     private static string ReadMap(string path) => File.Exists(path) ? File.ReadAllText(path) : "0 0 4294967295";
 
-    // A new file system contains only this directory.
+    // A freshly formatted file system contains only lost+found.
     private static bool IsNew(string volume) =>
         FileStatus.Get(volume, followLink: true) is { Kind: FileKind.Directory, User: 0 }
         && Directory.EnumerateFileSystemEntries(volume).All(static path => Path.GetFileName(path) == "lost+found");
@@ -167,13 +167,13 @@ internal sealed class ServiceUsers
         return _range?.Contains(user) == true ? user : null;
     }
 
-    // Another node on this machine may have selected the same id.
+    // Check running processes too, because another node on this machine may have picked the same ID.
     private bool IsFree(uint id) =>
         _tasks.Values.All(other => other.Id != id) && !UserAccount.Exists(id) && !UserGroup.Exists(id) && !ProcessTable.HasProcessOf(id);
 }
 
-/// <summary>The user of a service.</summary>
-/// <param name="Id">The user id. The group has the same id.</param>
+/// <summary>The user assigned to a service.</summary>
+/// <param name="Id">The UID, which is also used as the GID.</param>
 /// <param name="Service">The name of the service.</param>
 internal sealed record ServiceUser(uint Id, string Service)
 {
@@ -181,15 +181,15 @@ internal sealed record ServiceUser(uint Id, string Service)
     public static string NameOfTask(string taskId) => $"task {taskId}";
 }
 
-/// <summary>A range of user ids. The groups with the same ids belong to it, too.</summary>
-/// <param name="First">The first id.</param>
-/// <param name="Count">The number of ids.</param>
+/// <summary>A range of UIDs and the matching GIDs.</summary>
+/// <param name="First">The first ID.</param>
+/// <param name="Count">The number of IDs.</param>
 internal readonly record struct UserRange(uint First, uint Count)
 {
-    /// <summary>Whether a map of a user namespace contains the complete range.</summary>
+    /// <summary>Determines whether a uid_map or gid_map covers the entire range.</summary>
     public bool IsIn(string map)
     {
-        // Each line contains the first id, the first id outside of the namespace, and the number of ids.
+        // Each line holds the first ID inside the namespace, the first ID outside it, and the count.
         ulong first = First;
         ulong end = (ulong)First + Count;
         return map.Split('\n', StringSplitOptions.RemoveEmptyEntries)
@@ -198,10 +198,10 @@ internal readonly record struct UserRange(uint First, uint Count)
             .Any(part => part.First <= first && part.First + part.Count >= end);
     }
 
-    /// <summary>Whether an id is in this range.</summary>
+    /// <summary>Determines whether an ID is in this range.</summary>
     public bool Contains(uint id) => id >= First && id - First < Count;
 
-    /// <summary>Selects an id by the hash of a text.</summary>
+    /// <summary>Hashes a string to an ID in this range.</summary>
     public uint Select(string text) =>
         First + (BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text))) % Count);
 

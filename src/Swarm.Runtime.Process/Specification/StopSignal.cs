@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>Names and numbers of signals on Linux.</summary>
+/// <summary>Linux signal names and numbers.</summary>
 internal static class StopSignal
 {
     public const int Kill = 9;
@@ -13,7 +13,7 @@ internal static class StopSignal
     private const int MinRealTime = 34;
     private const int MaxRealTime = 64;
 
-    // In the order of their numbers, starting at 1.
+    // Ordered by signal number, starting at 1.
     private static readonly string[] Names =
     [
         "HUP",
@@ -49,7 +49,7 @@ internal static class StopSignal
         "SYS",
     ];
 
-    /// <summary>Parses a signal, for example "SIGTERM", "term", "15" or "SIGRTMIN+3". An empty text means SIGTERM.</summary>
+    /// <summary>Parses a signal such as "SIGTERM", "term", "15" or "SIGRTMIN+3". An empty string means SIGTERM.</summary>
     /// <exception cref="TaskControllerException">The signal does not exist.</exception>
     public static int Parse(string text)
     {

@@ -6,22 +6,24 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>A user of the operating system that can run tasks.</summary>
-/// <param name="Name">The name. If the user has no name: the uid.</param>
-/// <param name="Uid">The user id.</param>
-/// <param name="Gid">The group id.</param>
-/// <param name="Groups">The ids of all groups.</param>
-/// <param name="Home">The home directory. "/" if unknown.</param>
+/// <summary>An operating system user that tasks can run as.</summary>
+/// <param name="Name">The user name, or the UID if the user has no name.</param>
+/// <param name="Uid">The user ID.</param>
+/// <param name="Gid">The primary group ID.</param>
+/// <param name="Groups">The IDs of all groups the user belongs to.</param>
+/// <param name="Home">The home directory, or "/" if unknown.</param>
 internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyList<uint> Groups, string Home)
 {
     private const int BufferBytes = 64 * 1024;
     private const int MaxGroups = 1024;
 
-    /// <summary>True if the user comes from <see cref="ServiceUsers"/>. Other users cannot read the files that its tasks create.</summary>
+    /// <summary>
+    /// Gets whether the user was assigned by <see cref="ServiceUsers"/>, in which case other users cannot read the files its tasks create.
+    /// </summary>
     public bool IsService { get; private init; }
 
     /// <summary>Finds a user by "user", "uid", "user:group" or "uid:gid".</summary>
-    /// <exception cref="TaskControllerException">The user or group does not exist. The message contains its name.</exception>
+    /// <exception cref="TaskControllerException">The user or group does not exist.</exception>
     public static UserAccount Find(string text)
     {
         int colon = text.IndexOf(':');
@@ -53,14 +55,14 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
 
     public static bool Exists(uint id) => LookUp("", id) is not null;
 
-    /// <summary>Creates the user of a service that has no account. Its home is the task's own directory.</summary>
+    /// <summary>Creates a per-service user, which has no system account. Its home is the task's work directory, if accessible.</summary>
     public static UserAccount OfService(uint id, TaskDirectory directory)
     {
         var user = new UserAccount(string.Create(CultureInfo.InvariantCulture, $"swarm-{id}"), id, id, [id], "/") { IsService = true };
         return ProcessPlanner.CanAccess(Path.GetDirectoryName(directory.Root)!, user) ? user with { Home = directory.Work } : user;
     }
 
-    /// <summary>Finds the user for programs that need no permissions. Small systems have no account for this user.</summary>
+    /// <summary>Finds the unprivileged <c>nobody</c> user, falling back to UID 65534 on minimal systems that lack the account.</summary>
     public static UserAccount FindNobody()
     {
         const string name = "nobody";

@@ -10,7 +10,7 @@ namespace Swarm.Runtime.Process;
 /// <content>Captures the output of the main program and of commands.</content>
 internal sealed partial class ProcessRun
 {
-    // The agent keeps its own copy of a command's result. These are for an agent that crashes just before saving it.
+    // The agent saves its own copy of each result. Retain a few released commands in case it crashes just before doing so.
     private const int MaxReleasedCommands = 16;
 
     private readonly TaskCompletionSource _launched = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,12 +6,12 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <content>Starts more programs in the running task, reaches its files and ports, and measures it.</content>
+/// <content>Handles exec, file transfer, port connection and resource usage requests.</content>
 internal sealed partial class ProcessRun
 {
     private readonly Lock _filesLock = new();
 
-    /// <summary>Starts a program in the task. The task must be running.</summary>
+    /// <summary>Starts an additional process in a running task.</summary>
     public async Task<ITaskExec> StartExecAsync(
         ClusterTask task,
         ITaskDependencies dependencies,
@@ -50,7 +50,7 @@ internal sealed partial class ProcessRun
         return await Task.Run(() => connector.ConnectAsync(cancellationToken), cancellationToken);
     }
 
-    /// <summary>Measures all processes of the task. Returns null if it does not run.</summary>
+    /// <summary>Returns the combined resource usage of the task's processes, or null if the task is not running.</summary>
     public async Task<TaskMeasurement?> MeasureAsync()
     {
         if (!IsRunning)

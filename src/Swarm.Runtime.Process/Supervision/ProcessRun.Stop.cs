@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Process;
 
-/// <summary>Stops a task: the stop signal, the grace period, and then SIGKILL.</summary>
+/// <summary>Stops a task by sending the stop signal, followed by SIGKILL after the grace period.</summary>
 internal sealed partial class ProcessRun
 {
     /// <summary>
-    /// Stops the task and waits until none of its processes runs. First sends the stop signal and waits for the grace period, or kills the
-    /// task immediately.
+    /// Stops the task and waits for all its processes to exit. Sends the stop signal and allows the grace period first, unless
+    /// <c>immediately</c> is set.
     /// </summary>
     public async Task StopAsync(bool immediately, CancellationToken cancellationToken)
     {
@@ -27,7 +27,7 @@ internal sealed partial class ProcessRun
         TimeSpan limit = _services.Options.KillTimeout;
         await _processes.KillAsync(record, record.SupervisorPid, cancellationToken);
 
-        // The command may have stopped its whole process group, including the supervisor.
+        // The command may have suspended its whole process group, including the supervisor.
         TaskProcesses.Signal(record, StopSignal.Continue);
         if (!await WaitEndAsync(limit, cancellationToken))
         {
@@ -38,7 +38,7 @@ internal sealed partial class ProcessRun
         }
     }
 
-    // If a task directory has no readable record, its processes are still found by the path of this directory.
+    // Even without a readable record, the task's processes can be found by its directory path.
     private async Task KillWithoutRecordAsync(CancellationToken cancellationToken)
     {
         if (State == RunState.New && Directory.Exists(_directory.Root))

@@ -3,10 +3,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Runtime.Process;
 
-/// <content>Follows the supervisor of the task, also after a restart of the agent. Cleans up after the command has ended.</content>
+/// <content>Monitors the task's supervisor across agent restarts, and cleans up after the command exits.</content>
 internal sealed partial class ProcessRun
 {
-    /// <summary>Reads new output and ports. The watcher thread calls this method while the supervisor runs.</summary>
+    /// <summary>Polls for new output and ports. Called on the watcher thread while the supervisor is running.</summary>
     public void Poll()
     {
         bool changed;
@@ -17,15 +17,15 @@ internal sealed partial class ProcessRun
 
         if (changed)
         {
-            // The event is not raised on the watcher thread, because a slow handler would delay other tasks.
+            // Raise the event off the watcher thread, where a slow handler would delay other tasks.
             ThreadPool.QueueUserWorkItem(static run => run.StatusChanged?.Invoke(run, EventArgs.Empty), this, preferLocal: false);
         }
     }
 
-    /// <summary>Starts the cleanup. The watcher thread calls this method after the supervisor has ended.</summary>
+    /// <summary>Starts cleanup. Called on the watcher thread when the supervisor exits.</summary>
     public void OnSupervisorEnded() => BeginCleanUp(_record!.SupervisorPid);
 
-    // Continues the state of an earlier agent.
+    // Picks up where a previous agent left off.
     private void Restore(RecoveredTask found)
     {
         _state = found.State;
@@ -66,7 +66,7 @@ internal sealed partial class ProcessRun
         }
         else
         {
-            // Another process may have the old supervisor id by now, so the id cannot identify the session.
+            // The supervisor's PID may have been reused, so it no longer identifies the session.
             BeginCleanUp(supervisor: 0);
         }
     }
@@ -94,7 +94,7 @@ internal sealed partial class ProcessRun
         }
     }
 
-    // Kills all processes that the command left behind. After that, the output is complete.
+    // Kills any processes the command left behind, since the output is not complete until they exit.
     private async Task CleanUpAsync(int supervisor)
     {
         TaskRecord record = _record!;
@@ -104,11 +104,11 @@ internal sealed partial class ProcessRun
         }
         catch (OperationCanceledException)
         {
-            // The next executor repeats the cleanup.
+            // The next executor will redo the cleanup.
             return;
         }
 
-        // The process id may be reused only after the cleanup.
+        // Reap only now, so that the PID cannot be reused while the session is being killed.
         TaskProcesses.Reap(record);
         lock (_lock)
         {
@@ -137,7 +137,7 @@ internal sealed partial class ProcessRun
         StatusChanged?.Invoke(this, EventArgs.Empty);
     }
 
-    // A task runs only once. So its secrets are deleted now, even if the task stays known for a long time.
+    // A task never reruns, so delete its secrets now rather than at removal, which may be much later.
     private void DeleteDependencies(TaskRecord record)
     {
         try

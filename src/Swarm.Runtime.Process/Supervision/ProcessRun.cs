@@ -7,8 +7,8 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// The processes of one task. Continues the state of an earlier agent, watches the processes, and cleans up after the command has ended.
-/// Controllers can come and go. Thread-safe.
+/// Owns one task's processes, independently of any controller's lifetime. Recovers state left by a previous agent, monitors the processes
+/// and cleans up after the command exits. This type is thread-safe.
 /// </summary>
 internal sealed partial class ProcessRun : IDisposable
 {
@@ -32,7 +32,7 @@ internal sealed partial class ProcessRun : IDisposable
     private bool _isOutOfMemory;
     private Task _launch = Task.CompletedTask;
 
-    // The reason why the disk could not read the state of the task. Its processes may run.
+    // Set if the task's state could not be read from disk. Its processes may still be running.
     private Exception? _restoreError;
     private Task _cleanUp = Task.CompletedTask;
 
@@ -51,13 +51,13 @@ internal sealed partial class ProcessRun : IDisposable
 
     public string TaskId { get; }
 
-    /// <summary>The log of the task. Null before the task is prepared.</summary>
+    /// <summary>Gets the task's log, or null until the task is prepared.</summary>
     public LineLog? Log => _log;
 
-    /// <summary>Completes when the log exists, or when it is certain that there will be none.</summary>
+    /// <summary>Completes when the log is available, or when the task is removed or disposed without one.</summary>
     public Task Prepared => _prepared.Task;
 
-    /// <summary>True while the supervisor of the task runs. False during the cleanup after its end.</summary>
+    /// <summary>Gets whether the supervisor is running. Becomes false as soon as cleanup starts.</summary>
     public bool IsRunning
     {
         get
@@ -69,7 +69,7 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 
-    /// <summary>Completes when the background cleanup has ended. Await it after <see cref="Dispose"/>.</summary>
+    /// <summary>Completes when background cleanup finishes. Await it after <see cref="Dispose"/>.</summary>
     public Task CleanedUp
     {
         get
@@ -102,7 +102,7 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 
-    /// <summary>Validates the task, and creates its directories and files. Removes them again after an error.</summary>
+    /// <summary>Validates the task and creates its directories and files, rolling back on failure.</summary>
     public async Task PrepareAsync(ClusterTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
     {
         RequireState();
@@ -126,8 +126,8 @@ internal sealed partial class ProcessRun : IDisposable
     }
 
     /// <summary>
-    /// Starts the supervisor and waits until it has started the command. First connects the task to its networks, and waits while the
-    /// maximum number of commands start.
+    /// Attaches the task to its networks, launches the supervisor and waits for the command to start. Subject to the concurrent start
+    /// limit.
     /// </summary>
     public async Task StartAsync(ClusterTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
     {
@@ -187,7 +187,7 @@ internal sealed partial class ProcessRun : IDisposable
 
         if (_capture is not null)
         {
-            // Not cancelable: a kill that came before the program exists would miss it.
+            // Not cancelable: a kill sent before the process exists would miss it.
             await _capture.Started;
             return;
         }
@@ -209,7 +209,7 @@ internal sealed partial class ProcessRun : IDisposable
         return plan with { Environment = [.. VolumeVariables.Of(task, dependencies), .. plan.Environment] };
     }
 
-    /// <summary>Waits until no process of the task runs. Returns false if the limit is reached first.</summary>
+    /// <summary>Waits for all of the task's processes to exit. Returns false on timeout.</summary>
     public async Task<bool> WaitEndAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
         try
@@ -223,7 +223,9 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 
-    /// <summary>Throws if the task was never started. The error is temporary if its record is damaged, but its processes run.</summary>
+    /// <summary>
+    /// Throws if the task was never started. Throws a temporary error if its record is corrupt but its processes are still running.
+    /// </summary>
     public async Task CheckStartedAsync()
     {
         RequireState();
@@ -243,8 +245,8 @@ internal sealed partial class ProcessRun : IDisposable
     }
 
     /// <summary>
-    /// Throws <see cref="TaskExitException"/> if the command ended with an error. If no signal ended it, the message also contains the last
-    /// line of its error output.
+    /// Throws <see cref="TaskExitException"/> if the command failed. Unless it was killed by a signal, the message includes the last line
+    /// of stderr.
     /// </summary>
     public void ThrowIfFailed()
     {
@@ -300,7 +302,7 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 
-    /// <summary>Releases the task. Its processes continue.</summary>
+    /// <summary>Detaches from the task, leaving its processes running.</summary>
     public void Dispose()
     {
         _disposing.Cancel();
@@ -317,7 +319,7 @@ internal sealed partial class ProcessRun : IDisposable
         _launched.TrySetResult();
         if (_ended.TrySetException(new TaskControllerException(TaskControllerErrorKind.Closed, "the executor was disposed")))
         {
-            // Marks the exception as observed, because nobody may await this task.
+            // Observe the exception, since this task might never be awaited.
             _ = _ended.Task.Exception;
         }
     }

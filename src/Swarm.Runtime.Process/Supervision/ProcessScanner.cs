@@ -3,15 +3,15 @@ using System.Collections.Concurrent;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>All processes at one point in time.</summary>
+/// <summary>A snapshot of the machine's processes.</summary>
 internal sealed class ProcessScan
 {
     private readonly ConcurrentDictionary<int, string?> _markers = new();
 
-    /// <summary>Gets the processes, ordered by id.</summary>
+    /// <summary>Gets the processes, ordered by PID.</summary>
     public IReadOnlyList<ProcessEntry> All { get; } = ProcessTable.ReadAll();
 
-    /// <summary>Gets the running processes that belong to a task, grouped by its directory.</summary>
+    /// <summary>Gets the PIDs of live task processes, grouped by task directory.</summary>
     public ILookup<string, int> ByTask =>
         All.Where(entry => TaskOf(entry) is not null).ToLookup(entry => TaskOf(entry)!, static entry => entry.Pid);
 
@@ -20,7 +20,7 @@ internal sealed class ProcessScan
     /// <summary>Gets the directory of a process's task, if any. This is the expensive part of a scan, so it is read on demand.</summary>
     public string? TaskOf(ProcessEntry entry) => entry.IsDead ? null : _markers.GetOrAdd(entry.Pid, MarkerOf);
 
-    // A process may clear its environment. Then the files of its output identify its task.
+    // If a process has cleared its environment, identify its task by where stdout or stderr points.
     private static string? MarkerOf(int pid) =>
         ProcessTable.ReadVariable(pid, ProcessPlanner.TaskDirectoryVariable)
         ?? MarkerOfOutput(pid, descriptor: 1)
@@ -31,8 +31,8 @@ internal sealed class ProcessScan
 }
 
 /// <summary>
-/// Scans all processes, one scan at a time. All callers that wait during a scan share the next one. So if hundreds of tasks end at the same
-/// time, only a few scans are needed. Thread-safe.
+/// Runs one process scan at a time. Requests that arrive during a scan share the next one, so hundreds of tasks exiting together cost only
+/// a few scans. This type is thread-safe.
 /// </summary>
 internal sealed class ProcessScanner
 {
@@ -40,7 +40,7 @@ internal sealed class ProcessScanner
     private TaskCompletionSource<ProcessScan>? _next;
     private bool _running;
 
-    /// <summary>Gets a scan that starts after this call.</summary>
+    /// <summary>Returns the result of a scan started after this call.</summary>
     public Task<ProcessScan> ScanAsync()
     {
         lock (_lock)
@@ -79,24 +79,24 @@ internal sealed class ProcessScanner
             }
             catch (Exception e)
             {
-                // The loop serves all callers. They receive the exception and can try again.
+                // Keep the shared loop alive. The waiting callers get the exception and can retry.
                 current.SetException(e);
             }
         }
     }
 }
 
-/// <summary>Shares one scan of all processes between measurements that start at almost the same time. Thread-safe.</summary>
+/// <summary>Briefly caches a process scan so that back-to-back usage measurements can share it. This type is thread-safe.</summary>
 internal sealed class RecentScan(ProcessScanner scanner, TimeProvider time)
 {
-    // The agent measures all tasks one after the other, at most once per second.
+    // The agent measures all tasks sequentially, at most once per second.
     private static readonly TimeSpan MaxAge = TimeSpan.FromMilliseconds(300);
 
     private readonly Lock _lock = new();
     private Task<ProcessScan>? _scan;
     private long _start;
 
-    /// <summary>Gets a scan that started a short time ago, or a new one.</summary>
+    /// <summary>Returns the cached scan, or starts a new one if it is stale.</summary>
     public Task<ProcessScan> GetAsync()
     {
         lock (_lock)

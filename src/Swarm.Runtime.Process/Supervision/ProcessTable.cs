@@ -7,26 +7,27 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>One process, as /proc reports it.</summary>
-/// <param name="Pid">The process id.</param>
-/// <param name="Parent">The process id of the parent.</param>
-/// <param name="Session">The session id.</param>
-/// <param name="IsDead">True if the process has ended, but its parent has not read its exit code.</param>
-/// <param name="StartTime">The start time in clock ticks since boot. Together with the process id and the boot id, it identifies a process
-/// permanently.</param>
+/// <summary>A process as reported by /proc.</summary>
+/// <param name="Pid">The process ID.</param>
+/// <param name="Parent">The parent process ID.</param>
+/// <param name="Session">The session ID.</param>
+/// <param name="IsDead">Whether the process is a zombie: it has exited but has not been reaped.</param>
+/// <param name="StartTime">
+/// The start time in clock ticks since boot. Together with the PID and boot ID, it uniquely identifies a process.
+/// </param>
 internal readonly record struct ProcessEntry(int Pid, int Parent, int Session, bool IsDead, ulong StartTime)
 {
-    /// <summary>The CPU time of the process, and of its child processes that have ended.</summary>
+    /// <summary>Gets the CPU time used by the process and its reaped children.</summary>
     public TimeSpan CpuTime { get; init; }
 
-    /// <summary>The memory that the process uses. Several processes can share a part of it.</summary>
+    /// <summary>Gets the resident set size, which includes pages shared with other processes.</summary>
     public long MemoryBytes { get; init; }
 }
 
-/// <summary>Reads /proc. Processes can end at any time. A process that has ended is reported as missing.</summary>
+/// <summary>Reads process information from /proc. A process that disappears mid-read is reported as missing.</summary>
 internal static class ProcessTable
 {
-    // The indexes of fields in /proc/PID/stat. The first field is the state, which follows the name in brackets.
+    // Field indexes in /proc/PID/stat, counting from the state field that follows the parenthesized name.
     private const int StateField = 0;
     private const int ParentField = 1;
     private const int SessionField = 3;
@@ -35,10 +36,10 @@ internal static class ProcessTable
     private const int StartTimeField = 19;
     private const int MemoryField = 21;
 
-    // The kernel reports times in this unit on all systems that this executor supports.
+    // USER_HZ, which is the same on every supported platform.
     private const int TicksPerSecond = 100;
 
-    /// <summary>The id of the current boot. It changes with each start of the machine.</summary>
+    /// <summary>Gets the kernel's boot ID, which changes on every reboot.</summary>
     public static string BootId { get; } = File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
 
     /// <summary>Reads one process. Returns null if it does not exist.</summary>
@@ -49,7 +50,7 @@ internal static class ProcessTable
             return null;
         }
 
-        // The name can contain any character, also brackets. So the fields are counted after the last bracket.
+        // The name can itself contain parentheses, so parse from the last closing one.
         string text = Encoding.Latin1.GetString(bytes);
         string[] fields = text[(text.LastIndexOf(')') + 2)..].Split(' ');
         return new ProcessEntry(
@@ -68,15 +69,13 @@ internal static class ProcessTable
         };
     }
 
-    /// <summary>Reads all processes, ordered by id.</summary>
+    /// <summary>Reads all processes, ordered by PID.</summary>
     public static List<ProcessEntry> ReadAll() => [.. ListIds().Order().Select(Read).OfType<ProcessEntry>()];
 
-    /// <summary>Whether a process runs as this user.</summary>
+    /// <summary>Determines whether any process is running as the given user.</summary>
     public static bool HasProcessOf(uint user) => ListIds().Any(pid => OwnerOf(pid) == user && Read(pid) is { IsDead: false });
 
-    /// <summary>
-    /// Reads an environment variable from the start of a process. Returns null if the variable is missing or access is denied.
-    /// </summary>
+    /// <summary>Reads a variable from a process's initial environment. Returns null if it is not set or access is denied.</summary>
     public static string? ReadVariable(int pid, string name)
     {
         if (TryRead($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}/environ") is not { } environment)
@@ -101,9 +100,7 @@ internal static class ProcessTable
         return null;
     }
 
-    /// <summary>
-    /// Gets the target of an open descriptor of a process. Returns null if the descriptor is missing or access is denied.
-    /// </summary>
+    /// <summary>Gets the path that a process's file descriptor points to, or null if it is not open or access is denied.</summary>
     public static string? ReadDescriptor(int pid, int descriptor)
     {
         try
@@ -116,11 +113,11 @@ internal static class ProcessTable
         }
     }
 
-    /// <summary>Sends a signal to this process. Never sends it to another process that has reused the id.</summary>
+    /// <summary>Sends a signal to a process, guarding against PID reuse.</summary>
     /// <returns>True if the signal was sent.</returns>
     public static bool Signal(ProcessEntry process, int signal)
     {
-        // The comparison comes after opening, because only then the descriptor identifies the compared process.
+        // Check the start time after opening the pidfd, to be sure that both refer to the same process.
         using SafeFileHandle? pidFd = ProcessWatcher.OpenProcess(process.Pid);
         return pidFd is not null
             && Read(process.Pid)?.StartTime == process.StartTime
@@ -138,7 +135,7 @@ internal static class ProcessTable
         }
     }
 
-    // The directory belongs to the effective user, which is much cheaper to get than the status file.
+    // /proc/PID is owned by the effective user, and a stat is much cheaper than reading the status file.
     private static uint? OwnerOf(int pid)
     {
         try

@@ -4,28 +4,28 @@ using Swarm.Core;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Finds and kills all processes of a task. A process belongs to the task if one of these conditions is true:
+/// Finds and kills a task's processes. A process belongs to the task if any of the following is true:
 /// <list type="bullet">
-/// <item>It is in the cgroup of the task, or in a cgroup below it.</item>
-/// <item>Its environment contains the directory of the task.</item>
-/// <item>It writes to the output files of the task.</item>
-/// <item>It is in the session of the supervisor.</item>
+/// <item>It is in the task's cgroup or a nested one.</item>
+/// <item>Its environment contains the task directory.</item>
+/// <item>It writes to the task's output files.</item>
+/// <item>It is in the supervisor's session.</item>
 /// <item>It is a descendant of such a process.</item>
 /// </list>
 /// </summary>
-/// <param name="marker">The directory of the task, as in <see cref="ProcessPlanner.TaskDirectoryVariable"/>.</param>
-/// <param name="cgroup">The cgroup of the task, or null.</param>
-/// <param name="scanner">Scans the processes.</param>
+/// <param name="marker">The task's value for <see cref="ProcessPlanner.TaskDirectoryVariable"/>.</param>
+/// <param name="cgroup">The task's cgroup, if any.</param>
+/// <param name="scanner">The shared process scanner.</param>
 internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScanner scanner)
 {
     private static readonly TimeSpan MinDelay = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Finds the running processes of the task, without its supervisor.</summary>
-    /// <param name="supervisor">The process id of the supervisor. 0 if another process may have reused this id.</param>
+    /// <summary>Finds the task's live processes, excluding the supervisor.</summary>
+    /// <param name="supervisor">The supervisor's PID, or 0 if it may have been reused.</param>
     public async Task<List<ProcessEntry>> FindAsync(int supervisor)
     {
-        // A process cannot leave a cgroup by itself. So if there is a cgroup, no other processes are checked.
+        // An unprivileged process cannot escape its cgroup, so a full scan is needed only when there is none.
         if (FindInCgroup(supervisor) is { } inCgroup)
         {
             return inCgroup;
@@ -34,11 +34,11 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
         return Find(await scanner.ScanAsync(), supervisor);
     }
 
-    /// <summary>Finds the running processes of the task in a scan, without its supervisor. Does not use the cgroup.</summary>
-    /// <param name="supervisor">The process id of the supervisor. 0 if another process may have reused this id.</param>
+    /// <summary>Finds the task's live processes in a scan, excluding the supervisor. Ignores the cgroup.</summary>
+    /// <param name="supervisor">The supervisor's PID, or 0 if it may have been reused.</param>
     public List<ProcessEntry> Find(ProcessScan scan, int supervisor)
     {
-        // No process of a task is older than its supervisor.
+        // A task's processes cannot predate its supervisor.
         ulong since = scan.All.FirstOrDefault(entry => entry.Pid == supervisor).StartTime;
         HashSet<int> members =
         [
@@ -51,16 +51,18 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
         return [.. scan.All.Where(entry => !entry.IsDead && members.Contains(entry.Pid))];
     }
 
-    /// <summary>Kills the processes of the task, without its supervisor, until none of them runs.</summary>
-    /// <exception cref="TaskControllerException">Temporary error: some processes do not end, for example because they wait for a disk in
-    /// the kernel.</exception>
+    /// <summary>Repeatedly kills the task's processes, except the supervisor, until none remain.</summary>
+    /// <exception cref="TaskControllerException">
+    /// Temporary: some processes did not exit in time, for example because they are blocked in disk I/O.
+    /// </exception>
     public async Task KillAsync(int supervisor, TimeSpan limit, TimeProvider time, CancellationToken cancellationToken)
     {
         long begin = time.GetTimestamp();
         var killed = new Dictionary<int, ProcessEntry>();
         for (TimeSpan pause = MinDelay; ; pause = ExponentialBackoff.GetNext(pause, MaxDelay))
         {
-            // A killed process releases its memory and its files before it ends. In this time, nothing shows its task.
+            // A dying process releases its environment and files before it exits, which hides it from the scan. Track killed processes
+            // separately.
             List<ProcessEntry> found = await FindAsync(supervisor);
             List<ProcessEntry> living = [.. found.UnionBy(killed.Values.Where(StillRuns), static process => process.Pid)];
             if (living.Count == 0)
@@ -68,7 +70,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
                 return;
             }
 
-            // This kills processes that create new processes faster than this loop can find them.
+            // Catches processes that fork faster than this loop can find them.
             cgroup?.KillNested(supervisor);
             foreach (ProcessEntry process in living)
             {
@@ -98,7 +100,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
             return null;
         }
 
-        // The members are read again after the processes. So a reused process id is not counted as a member.
+        // Reread the member list afterward, so that a reused PID is not mistaken for a member.
         ProcessEntry[] entries = [.. members.Select(ProcessTable.Read).OfType<ProcessEntry>()];
         HashSet<int> still = entries.Length == 0 ? [] : [.. cgroup.Members() ?? []];
         return [.. entries.Where(entry => entry.Pid > 1 && entry.Pid != supervisor && !entry.IsDead && still.Contains(entry.Pid))];

@@ -8,8 +8,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Watches the supervisors and pipes of all tasks on one thread, and polls their log and port files. Uses process descriptors (pidfd,
-/// Linux 5.3), because process ids can be reused.
+/// Watches every task's supervisor and pipes on a single thread, and polls their log and port files. Uses pidfds (Linux 5.3) to guard
+/// against PID reuse.
 /// </summary>
 internal sealed unsafe class ProcessWatcher : IDisposable
 {
@@ -31,9 +31,7 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         _thread.Start();
     }
 
-    /// <summary>
-    /// Opens a process descriptor. Returns null if the process does not exist. The id can belong to a thread of another process now.
-    /// </summary>
+    /// <summary>Opens a pidfd. Returns null if the process does not exist, including when its PID has been reused for a thread.</summary>
     public static SafeFileHandle? OpenProcess(int pid)
     {
         nint fd = LibC.syscall(Linux.SYS_pidfd_open, pid, 0, 0);
@@ -42,7 +40,7 @@ internal sealed unsafe class ProcessWatcher : IDisposable
             return new SafeFileHandle(fd, ownsHandle: true);
         }
 
-        // The kernel reports the id of a thread as EINVAL, and since Linux 6.15 as ENOENT.
+        // A thread ID fails with EINVAL, or with ENOENT since Linux 6.15.
         return Marshal.GetLastPInvokeError() is Linux.ESRCH or Linux.ENOENT or Linux.EINVAL
             ? null
             : throw LibC.Failure($"cannot watch process {pid}. Linux 5.3 or later is required");
@@ -84,7 +82,7 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         Wake();
     }
 
-    /// <summary>Stops watching. The tasks continue.</summary>
+    /// <summary>Stops watching. The tasks keep running.</summary>
     public void Stop()
     {
         lock (_lock)
@@ -177,8 +175,8 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         }
         catch (Exception e)
         {
-            // This thread serves all tasks, so it must not end. Example: if the disk is full, lines may be missing in the log, but the task
-            // continues.
+            // All tasks share this thread, so it must survive errors. A full disk, for example, may lose log lines but does not stop the
+            // task.
             ProcessLog.OutputDefect(_logger, watch.TaskId, e);
         }
 

@@ -4,13 +4,13 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>The state of a task when a new executor first reads it from disk and from the kernel.</summary>
+/// <summary>A task's state as recovered from disk and the kernel by a new executor.</summary>
 /// <param name="State">New, Prepared or Running.</param>
-/// <param name="Record">The stored record. Null for a new task.</param>
-/// <param name="Supervisor">The running supervisor. Null if the supervisor ended while no agent ran.</param>
+/// <param name="Record">The persisted record, or null for a new task.</param>
+/// <param name="Supervisor">A pidfd for the supervisor, or null if it is not running.</param>
 internal readonly record struct RecoveredTask(RunState State, TaskRecord? Record, SafeFileHandle? Supervisor)
 {
-    /// <exception cref="IOException">The disk cannot read the files of the task.</exception>
+    /// <exception cref="IOException">The task's files could not be read.</exception>
     public static RecoveredTask Find(string taskId, TaskDirectory directory, ILogger logger)
     {
         TaskRecord? record = null;

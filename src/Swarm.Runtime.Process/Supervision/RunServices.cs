@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>The objects that all tasks of an executor share.</summary>
+/// <summary>Services shared by all of an executor's tasks.</summary>
 internal sealed record RunServices(
     ProcessExecutorOptions Options,
     string TasksDirectory,
@@ -18,6 +18,6 @@ internal sealed record RunServices(
 {
     public RecentScan Measurements { get; } = new(Scanner, Time);
 
-    /// <summary>Limits the number of commands that start at the same time.</summary>
+    /// <summary>Gets the semaphore that limits concurrent command starts.</summary>
     public SemaphoreSlim Starts { get; } = new(Options.MaxConcurrentStarts);
 }

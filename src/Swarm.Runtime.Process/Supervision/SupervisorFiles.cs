@@ -51,7 +51,7 @@ internal sealed class SupervisorFiles(TaskDirectory directory, UserAccount? user
 
     public void Dispose() => _files.ForEach(static entry => entry.File.Dispose());
 
-    // The writer also counts as a reader, so it gets no SIGPIPE while the agent is down.
+    // Open read-write so that the writer also counts as a reader and gets no SIGPIPE while the agent is down.
     private static SafeFileHandle CreatePipe(string path)
     {
         File.Delete(path);

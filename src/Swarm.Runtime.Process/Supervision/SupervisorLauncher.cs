@@ -7,19 +7,19 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>Starts the supervisor of a task. <see cref="SupervisorScript"/> explains the supervisor.</summary>
+/// <summary>Launches a task's supervisor. See <see cref="SupervisorScript"/> for how the supervisor works.</summary>
 internal static class SupervisorLauncher
 {
-    /// <summary>Starts the supervisor, stores its identity, and then lets it start the command.</summary>
+    /// <summary>Starts the supervisor, persists its identity and then tells it to run the command.</summary>
     /// <param name="task">The task, with its templates expanded.</param>
     /// <param name="plan">The process to start.</param>
-    /// <param name="record">The stored record of the task.</param>
+    /// <param name="record">The task's persisted record.</param>
     /// <param name="directory">The task's directory.</param>
     /// <param name="options">The executor's options.</param>
-    /// <param name="network">The network of the task. Null for the network of the machine.</param>
-    /// <param name="onStarted">Called before the command starts, with the new record and a descriptor of the supervisor.</param>
-    /// <param name="command">The directory of an additional command in a running task. Null for the main program.</param>
-    /// <exception cref="IOException">The start failed. No process runs.</exception>
+    /// <param name="network">The task's network namespace, or null for the host network.</param>
+    /// <param name="onStarted">Called before the command starts, with the updated record and the supervisor's pidfd.</param>
+    /// <param name="command">The directory for an additional command in a running task, or null for the main program.</param>
+    /// <exception cref="IOException">The launch failed. No process is left running.</exception>
     public static void Launch(
         ClusterTask task,
         ProcessPlan plan,
@@ -44,7 +44,7 @@ internal static class SupervisorLauncher
             files.AddLogged(keepInputOpen: record.IsStandalone && TaskSettings.GetMaxOutput(task) is null);
         }
 
-        // The state directory can be in a directory that only root can enter. Then the task gets its own directory as a descriptor.
+        // If the task's user cannot traverse to the work directory, such as under a root-only parent, pass it as a file descriptor.
         bool isHidden = plan.WorkingDirectory is null && !ProcessPlanner.CanAccess(directory.Root, plan.User);
         if (isHidden)
         {
@@ -82,7 +82,7 @@ internal static class SupervisorLauncher
                 SupervisorStartTime = ProcessTable.Read(pid)?.StartTime ?? 0,
             };
 
-            // After a reboot, the agent starts neither a command nor a held task again, so their records need not survive one.
+            // The agent never restarts additional commands or held tasks after a reboot, so their records need no flush.
             record.Save(state.Record, flushToDisk: command is null && !TaskSettings.IsHeld(task));
             onStarted(record, ProcessWatcher.OpenProcess(pid) ?? throw new IOException("the supervisor ended before the command started"));
         }
@@ -94,11 +94,11 @@ internal static class SupervisorLauncher
             throw;
         }
 
-        // The write can fail if the supervisor has ended. The watcher detects this.
+        // The write can fail if the supervisor has exited, which the watcher will detect.
         _ = LibC.Write(go, SupervisorScript.Go);
     }
 
-    /// <summary>Runs a launch on a dedicated thread, so that concurrent launches share their waits for the disk and the kernel.</summary>
+    /// <summary>Runs a launch on a dedicated thread, so that concurrent launches can block on the disk and kernel in parallel.</summary>
     public static Task RunAsync(Action launch) =>
         Task.Factory.StartNew(
             launch,

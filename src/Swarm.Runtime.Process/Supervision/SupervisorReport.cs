@@ -7,8 +7,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process;
 
 /// <summary>The content of a supervisor's report file.</summary>
-/// <param name="CommandPid">The process id of the command. Null if the command was not started.</param>
-/// <param name="ExitCode">The exit code. Null if the command still runs or the supervisor was killed.</param>
+/// <param name="CommandPid">The command's PID, or null if it has not started.</param>
+/// <param name="ExitCode">The exit code, or null if the command is still running or the supervisor was killed.</param>
 internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
 {
     /// <summary>The exit code of a command that received SIGKILL.</summary>
@@ -17,8 +17,8 @@ internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
     private const int MaxBytes = 256;
 
     /// <summary>
-    /// Creates an empty report file and reserves its disk space. So the supervisor can write its report even if the disk is full later.
-    /// This is important, because an empty report means that the command was never started.
+    /// Creates an empty, preallocated report file, so that the supervisor can write to it even if the disk fills up. A report left empty
+    /// would wrongly indicate that the command never started.
     /// </summary>
     public static SafeFileHandle Create(string path)
     {
@@ -26,7 +26,7 @@ internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
         SafeFileHandle file = LibC.Open(path, Linux.O_RDWR | Linux.O_CREAT, LibC.OwnerOnly);
         try
         {
-            // The supervisor overwrites these blanks from the start of the file. Only lines with a line break count.
+            // The supervisor overwrites this padding from the start. Readers ignore whatever follows the last newline.
             byte[] blanks = new byte[MaxBytes];
             blanks.AsSpan().Fill((byte)' ');
             RandomAccess.Write(file, blanks, 0);
@@ -39,7 +39,7 @@ internal readonly record struct SupervisorReport(int? CommandPid, int? ExitCode)
         }
     }
 
-    /// <summary>Reads the report. A missing file means an empty report. Only complete lines count.</summary>
+    /// <summary>Reads the report, ignoring incomplete lines. A missing file is treated as empty.</summary>
     public static SupervisorReport Read(string path)
     {
         if (!File.Exists(path))

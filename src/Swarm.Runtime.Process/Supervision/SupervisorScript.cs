@@ -2,22 +2,21 @@
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// The supervisor of a task: a POSIX shell script in its own session. It starts the command, waits for it, and writes its exit code to a
-/// file. The parent of the command is the supervisor and not the agent. So the command continues after a crash of the agent, and its exit
-/// code is not lost.
+/// The task supervisor: a POSIX shell script that runs in a new session, starts the command, waits for it and writes its exit code to a
+/// file. Because the command is the supervisor's child, both the command and its exit code survive an agent crash.
 /// </summary>
 /// <remarks>
-/// <para>Descriptors: 0 is a pipe from the agent. 1 and 2 are the output files. 9 is the report file. The supervisor writes "pid N" and
-/// later "exit N" to this file. If a signal ended the command, N is 128 plus the signal number. 8 is the task's own directory, if the task's
-/// user cannot enter the directories above it. 5 is the command's input, and 4 keeps that input open for a sandbox. 6 is the event pipe
-/// of a <see cref="CapturedProgram"/>.</para>
-/// <para>The supervisor waits for the line "go" before it starts the command. Before the agent sends this line, it adds the supervisor to
-/// its cgroup and stores its identity. If the agent crashes earlier, the pipe closes and the supervisor exits. So every running command is
-/// known to an agent.</para>
-/// <para>Signals to the whole session end only the command. The supervisor uses empty signal handlers to survive. It does not ignore the
-/// signals, because the command would inherit this.</para>
-/// <para>Messages of the shell itself, for example "Terminated", go to /dev/null. So the log contains only the output of the task. The
-/// inner shell opens the error output again for the command, because a shell keeps its own redirections while it waits.</para>
+/// <para>File descriptors: 0 is a pipe from the agent; 1 and 2 are the output files; 5 is the command's stdin, which 4 holds open for a
+/// sandbox; 6 is the <see cref="CapturedProgram"/> event pipe; 8 is the work directory, if the task's user cannot traverse its parents; and
+/// 9 is the report file. The supervisor reports "pid N" and later "exit N", where N is 128 plus the signal number if the command was
+/// killed.</para>
+/// <para>The supervisor starts the command only after reading the line "go", which the agent sends once it has added the supervisor to the
+/// cgroup and persisted its identity. If the agent crashes first, the pipe closes and the supervisor exits, so no command ever runs
+/// untracked.</para>
+/// <para>The supervisor installs no-op handlers so that signals sent to the whole session terminate only the command. It cannot simply
+/// ignore the signals, because the command would inherit that disposition.</para>
+/// <para>Shell messages such as "Terminated" go to /dev/null to keep them out of the task's log. An inner shell restores stderr for the
+/// command, because a redirection in the outer shell would stay in effect while it waits.</para>
 /// </remarks>
 internal static class SupervisorScript
 {
@@ -28,13 +27,13 @@ internal static class SupervisorScript
     public const int InputDescriptor = 5;
     public const int InputWriterDescriptor = 4;
 
-    /// <summary>The working directory of a task that gets its directory as a descriptor.</summary>
+    /// <summary>The path to the work directory when it is passed as a file descriptor.</summary>
     public const string WorkByDescriptor = "/proc/self/fd/8";
 
-    // A pipe loses its content with its last descriptor, so the supervisor stays until an agent has saved the output and kills it.
+    // A pipe's buffer is lost when its last descriptor closes, so the supervisor lingers until an agent saves the output and kills it.
     private const string AwaitAgent = "\nexec 6>&-; while kill -STOP $$; do :; done";
 
-    // The shell passes its environment variables to the command. So this variable has a name that no task uses.
+    // The command inherits the shell's environment, so the script's variable is named to avoid overwriting one of the task's.
     private static readonly string Text = """
         trap : HUP INT QUIT USR1 USR2 PIPE ALRM TERM
         cd /
@@ -50,7 +49,8 @@ internal static class SupervisorScript
     public static ReadOnlySpan<byte> Go => "go\n"u8;
 
     /// <summary>
-    /// Gets the first line of a script. New files of a service's user are closed to other users, also in /tmp and in other shared directories.
+    /// Gets the script prologue. For per-service users, it sets a umask that keeps new files private, even in shared directories such as
+    /// /tmp.
     /// </summary>
     public static string FirstLine(ProcessPlan plan) => plan.User is { IsService: true } ? "umask 007\n" : "";
 

@@ -4,21 +4,19 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>The cgroup v2 of one task. It contains all processes of the task and their limits. The task can create cgroups in it.</summary>
+/// <summary>The cgroup (v2) that holds a task's processes and enforces its limits. The task can create nested cgroups.</summary>
 internal sealed class TaskCgroup(string path)
 {
-    // The kernel's default period of cpu.max, and the minimum quota. Both in microseconds.
+    // The kernel's default period and minimum quota for cpu.max, in microseconds.
     private const long CpuPeriod = 100_000;
     private const long MinCpuQuota = 1_000;
 
-    // W_OK | X_OK of access(2).
+    // W_OK | X_OK for access(2).
     private const int WriteAndSearch = 2 | 1;
 
     private readonly Cgroup _cgroup = new(path);
 
-    /// <summary>
-    /// Finds or creates the directory for the cgroups of all tasks. Returns null if there is no writable cgroup v2 hierarchy.
-    /// </summary>
+    /// <summary>Finds or creates the parent of all task cgroups. Returns null if there is no writable cgroup v2 hierarchy.</summary>
     /// <exception cref="ArgumentException"><see cref="ProcessExecutorOptions.CgroupDirectory"/> is set, but cannot be used.</exception>
     public static string? FindBase(ProcessExecutorOptions options)
     {
@@ -34,7 +32,7 @@ internal sealed class TaskCgroup(string path)
             {
                 Directory.CreateDirectory(directory);
 
-                // The directory can already exist, because a node of another user has created it.
+                // A node running as another user may already have created the directory.
                 if (LibC.access(directory, WriteAndSearch) == 0)
                 {
                     return directory;
@@ -43,7 +41,7 @@ internal sealed class TaskCgroup(string path)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The directory is not writable. This is an error only if the option is set.
+            // An unwritable directory is an error only if it was configured explicitly.
         }
 
         return options.CgroupDirectory is null
@@ -53,8 +51,8 @@ internal sealed class TaskCgroup(string path)
             );
     }
 
-    /// <summary>Checks that this node supports the limits of a task.</summary>
-    /// <exception cref="TaskControllerException">A limit is not supported. The message contains the missing controller.</exception>
+    /// <summary>Checks that this node can enforce a task's resource limits.</summary>
+    /// <exception cref="TaskControllerException">A required cgroup controller is unavailable.</exception>
     public static void CheckLimits(string? baseDirectory, ProcessPlan plan)
     {
         Check(plan.MemoryLimit > 0, "memory");
@@ -99,7 +97,7 @@ internal sealed class TaskCgroup(string path)
     /// <summary>Checks whether the kernel has killed a process for lack of memory.</summary>
     public bool HasOutOfMemoryKill() => _cgroup.GetNumber("memory.events", "oom_kill") > 0;
 
-    /// <summary>Measures the processes in the cgroup. Returns null if the kernel does not measure both values for this cgroup.</summary>
+    /// <summary>Returns the cgroup's CPU and memory usage, or null if either is unavailable.</summary>
     public TaskMeasurement? Measure() =>
         _cgroup.GetNumber("cpu.stat", "usage_usec") is { } microseconds && _cgroup.GetNumber("memory.current") is { } memory
             ? new TaskMeasurement
@@ -109,17 +107,13 @@ internal sealed class TaskCgroup(string path)
             }
             : null;
 
-    /// <summary>
-    /// Gets the ids of the processes in the cgroup and in the cgroups that the task created in it. Null if the cgroup does not exist.
-    /// </summary>
+    /// <summary>Gets the PIDs in this cgroup and any nested ones, or null if the cgroup does not exist.</summary>
     public IReadOnlyList<int>? Members() => _cgroup.GetProcesses();
 
-    /// <summary>Kills the processes in the cgroups that the task created, except the supervisor.</summary>
+    /// <summary>Kills all processes in nested cgroups, except the supervisor.</summary>
     public void KillNested(int supervisor) => _cgroup.KillNested(supervisor);
 
-    /// <summary>
-    /// Removes the cgroup and the cgroups that the task created in it. Returns false if one of them still contains processes.
-    /// </summary>
+    /// <summary>Removes this cgroup and any nested ones. Returns false if any still contains processes.</summary>
     public bool TryRemove() => !Directory.Exists(path) || _cgroup.TryRemove();
 
     private static bool Enable(string baseDirectory, string controller)

@@ -3,10 +3,10 @@ using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>The paths of one task in the state directory of the executor.</summary>
+/// <summary>The layout of a task's files in the executor's state directory.</summary>
 internal sealed class TaskDirectory(string tasksDirectory, string taskId)
 {
-    // The directory belongs to the agent. Other users can only enter it to reach "work" and "run".
+    // The agent owns the directory. Other users can only traverse it, to reach "work" and "run".
     public const UnixFileMode PassThrough =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
@@ -41,7 +41,7 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
     /// <summary>Contains a directory for each command, with the same record, report and output files as a task.</summary>
     public string Commands => Path.Combine(Root, CommandsName);
 
-    /// <summary>The task's own working directory.</summary>
+    /// <summary>Gets the task's default working directory.</summary>
     public string Work => Path.Combine(Root, WorkName);
 
     /// <summary>The directory in which the task writes files for the executor.</summary>
@@ -49,7 +49,7 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
 
     public string Ports => Path.Combine(Run, "ports");
 
-    /// <summary>The directory for secrets and configs, if no memory file system is used.</summary>
+    /// <summary>Gets the directory for secrets and configs when no tmpfs is used.</summary>
     public string Dependencies => Path.Combine(Root, "dependencies");
 
     /// <summary>Gets the named pipe that feeds a captured output file.</summary>
@@ -58,7 +58,7 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
     /// <summary>Gets the working directory of the task that owns a raw output file. Returns null for other files.</summary>
     public static string? WorkByOutput(string path)
     {
-        // The kernel adds this text to the path of a deleted file.
+        // The kernel appends this suffix to the path of a deleted file.
         const string gone = " (deleted)";
         path = path.EndsWith(gone, StringComparison.Ordinal) ? path[..^gone.Length] : path;
         path = path.EndsWith(PipeSuffix, StringComparison.Ordinal) ? path[..^PipeSuffix.Length] : path;

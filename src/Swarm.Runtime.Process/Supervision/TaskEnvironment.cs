@@ -8,9 +8,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>
-/// Creates the environment variables of a task. Variables of the agent are included only if the options contain their names.
-/// </summary>
+/// <summary>Builds a task's environment. Variables are inherited from the agent only if listed in the options.</summary>
 internal static class TaskEnvironment
 {
     public static List<string> Make(
@@ -39,7 +37,7 @@ internal static class TaskEnvironment
         variables["SWARM_TASK_SLOT"] = task.Slot.ToString(CultureInfo.InvariantCulture);
         variables["SWARM_NODE_ID"] = task.NodeId;
 
-        // If the task's user cannot use the absolute path, the path is relative to the task's working directory.
+        // Use a path relative to the working directory if the task's user cannot reach the absolute one.
         variables["SWARM_PORTS_FILE"] = hasRelativePaths ? Path.GetRelativePath(directory.Work, directory.Ports) : directory.Ports;
         variables["SWARM_SECRETS_DIR"] = DependencyFiles.Secrets(dependencyDirectory);
         variables["SWARM_CONFIGS_DIR"] = DependencyFiles.Configs(dependencyDirectory);
@@ -55,14 +53,14 @@ internal static class TaskEnvironment
     }
 }
 
-/// <summary>Creates the environment variables with the paths of cluster volumes.</summary>
+/// <summary>Exposes cluster volume paths as environment variables.</summary>
 internal static class VolumeVariables
 {
     private const string Prefix = "SWARM_VOLUME_";
 
-    /// <summary>Creates one variable for each volume of a task, for example <c>SWARM_VOLUME_DATA=/path</c> for the volume <c>data</c>.</summary>
-    /// <param name="task">The task, with the volumes that the managers selected.</param>
-    /// <param name="dependencies">The volumes of this node.</param>
+    /// <summary>Creates one variable per volume, such as <c>SWARM_VOLUME_DATA=/path</c> for the volume <c>data</c>.</summary>
+    /// <param name="task">The task, with its assigned volumes.</param>
+    /// <param name="dependencies">Provides the volume paths on this node.</param>
     /// <exception cref="TaskControllerException">Temporary: a volume is not available yet.</exception>
     public static IEnumerable<string> Of(ClusterTask task, ITaskDependencies dependencies) =>
         task.GetVolumes()
@@ -76,7 +74,7 @@ internal static class VolumeVariables
                 return $"{Prefix}{NameOf(volume)}={path}";
             });
 
-    // A volume of a group has the name of the group, because the task does not know which volume it gets.
+    // A volume requested by group is named after the group, because the task cannot know which one it will get.
     private static string NameOf(VolumeAttachment volume)
     {
         string source = volume.Source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal)

@@ -5,8 +5,8 @@ using Swarm.Api;
 namespace Swarm.Runtime.Process;
 
 /// <summary>
-/// Copies both output streams of a running task to its log, and reads the reported ports. Disk errors do not affect the task: the output is
-/// read again later, and the error is logged once. Not thread-safe.
+/// Copies a running task's stdout and stderr to its log, and reads its reported ports. Disk errors do not affect the task: they are logged
+/// once, and the next poll retries. This type is not thread-safe.
 /// </summary>
 internal sealed class TaskOutput : IDisposable
 {

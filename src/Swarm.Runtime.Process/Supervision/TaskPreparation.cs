@@ -8,8 +8,8 @@ namespace Swarm.Runtime.Process;
 /// <summary>Validates a task, and creates its directories and files.</summary>
 internal sealed class TaskPreparation(string taskId, TaskDirectory directory, TaskProcesses processes, RunServices services)
 {
-    /// <summary>Prepares a task. Removes everything again after an error.</summary>
-    /// <returns>The record that was stored on disk.</returns>
+    /// <summary>Prepares a task, rolling back on failure.</summary>
+    /// <returns>The persisted record.</returns>
     public async Task<TaskRecord> RunAsync(ClusterTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
     {
         try
@@ -19,7 +19,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
             {
                 string[] volumes = [.. task.GetVolumes().Select(volume => dependencies.GetVolumePath(volume.Id)).OfType<string>()];
 
-                // The storage of a volume may not respond. This must not delay other work of the agent, and the task can still be stopped.
+                // Volume storage can hang. Use the thread pool so that the agent is not blocked and the task can still be stopped.
                 user =
                     volumes.Length == 0
                         ? services.Users.Reserve(task)
@@ -59,7 +59,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
         };
         if (Directory.Exists(directory.Root))
         {
-            // The directory has no readable record, for example because an agent crashed during the preparation.
+            // Clear out a leftover directory with no readable record, such as one from an agent that crashed while preparing.
             await processes.KillAsync(record, 0, cancellationToken);
             directory.Delete();
         }
@@ -73,7 +73,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
                 ProcessPlanner.CheckAccess(record.DependencyDirectory, plan.User);
             }
 
-            // Nothing has run yet, and the start flushes the record before anything does.
+            // A standalone task can skip this flush: nothing has run yet, and the record is saved again at launch.
             record.Save(directory.Record, flushToDisk: !record.IsStandalone);
             return record;
         }
@@ -86,8 +86,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
     }
 
     /// <summary>
-    /// Creates the secrets and configs of a task again if they are missing. After a restart of the machine, the files in memory are lost,
-    /// but the record on disk still exists.
+    /// Recreates a task's secrets and configs if they are missing. A reboot clears the tmpfs but leaves the task record on disk.
     /// </summary>
     public void RestoreDependencies(ClusterTask task, ITaskDependencies dependencies, TaskRecord record, ProcessPlan plan)
     {

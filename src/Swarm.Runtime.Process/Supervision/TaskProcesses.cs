@@ -5,10 +5,10 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>Finds, signals and kills the processes of one task. Thread-safe.</summary>
+/// <summary>Finds, signals and kills a task's processes. This type is thread-safe.</summary>
 internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunServices services)
 {
-    /// <summary>Opens the supervisor from a record. Returns null if it has ended or another process has reused its id.</summary>
+    /// <summary>Opens a pidfd for the recorded supervisor. Returns null if it has exited or its PID has been reused.</summary>
     public static SafeFileHandle? OpenSupervisor(TaskRecord record)
     {
         if (record.BootId != ProcessTable.BootId)
@@ -16,7 +16,7 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
             return null;
         }
 
-        // The comparison comes after opening, because only then the descriptor identifies the compared process.
+        // Check the start time after opening the pidfd, to be sure that both refer to the same process.
         SafeFileHandle? handle = ProcessWatcher.OpenProcess(record.SupervisorPid);
         if (
             handle is not null
@@ -39,11 +39,11 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
         }
     }
 
-    /// <summary>Finds the task's processes, without its supervisor.</summary>
+    /// <summary>Finds the task's processes, excluding the supervisor.</summary>
     public Task<List<ProcessEntry>> FindAsync(TaskRecord record) =>
         new ProcessTree(directory.Work, Cgroup(record), services.Scanner).FindAsync(record.SupervisorPid);
 
-    /// <summary>Checks whether processes of the task run. Needs no record.</summary>
+    /// <summary>Checks whether any of the task's processes are running, without relying on its record.</summary>
     public async Task<bool> IsRunningAsync() =>
         Directory.Exists(directory.Root) && (await new ProcessTree(directory.Work, null, services.Scanner).FindAsync(0)).Count > 0;
 
@@ -56,11 +56,11 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
         && ProcessTable.Read(record.SupervisorPid)?.StartTime == record.SupervisorStartTime
         && ProcessTable.Signal(command, record.StopSignal);
 
-    /// <summary>Kills all processes of the task except the supervisor, until none of them runs.</summary>
-    /// <param name="record">The record of the task. Null if there is no readable record.</param>
-    /// <param name="supervisor">The process id of the supervisor. 0 if another process may have reused this id.</param>
+    /// <summary>Kills the task's processes, except the supervisor, and waits for them to exit.</summary>
+    /// <param name="record">The task record, or null if it is missing or unreadable.</param>
+    /// <param name="supervisor">The supervisor's PID, or 0 if it may have been reused.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <exception cref="TaskControllerException">Temporary error: some processes do not end.</exception>
+    /// <exception cref="TaskControllerException">Temporary: some processes did not exit in time.</exception>
     public Task KillAsync(TaskRecord? record, int supervisor, CancellationToken cancellationToken) =>
         new ProcessTree(directory.Work, Cgroup(record), services.Scanner).KillAsync(
             supervisor,
@@ -69,7 +69,7 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
             cancellationToken
         );
 
-    /// <summary>Repeats <see cref="KillAsync"/> until it succeeds.</summary>
+    /// <summary>Retries <see cref="KillAsync"/> until it succeeds.</summary>
     public async Task KillWithRetriesAsync(TaskRecord record, int supervisor, TimeSpan pause, CancellationToken cancellationToken)
     {
         while (true)
@@ -88,19 +88,17 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
         }
     }
 
-    /// <summary>
-    /// Reads the exit status of the supervisor if it is a child of this process. The system can then reuse its process id.
-    /// </summary>
+    /// <summary>Reaps the supervisor if it is a child of this process, freeing its PID for reuse.</summary>
     public static void Reap(TaskRecord record)
     {
-        // Another child process may have this id now, and its exit status must not be lost.
+        // If another child has reused the PID, do not consume its exit status.
         if (record.BootId == ProcessTable.BootId && ProcessTable.Read(record.SupervisorPid)?.StartTime == record.SupervisorStartTime)
         {
             _ = LibC.waitpid(record.SupervisorPid, out _, Linux.WNOHANG);
         }
     }
 
-    /// <summary>Removes the cgroup of the task.</summary>
+    /// <summary>Removes the task's cgroup.</summary>
     /// <returns>False if the cgroup still contains processes.</returns>
     public static bool TryRemoveCgroup(TaskRecord? record) => Cgroup(record)?.TryRemove() ?? true;
 

@@ -5,10 +5,10 @@ using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
 
-/// <summary>The record of a task on disk. The executor uses it to find the processes of the task and to verify their identity.</summary>
+/// <summary>A task's on-disk record, which the executor uses to find its processes and verify their identity.</summary>
 internal sealed record TaskRecord
 {
-    /// <summary>The format version of this record. Records with another version cannot be read.</summary>
+    /// <summary>The current format version. Records with any other version are rejected.</summary>
     public const int CurrentFormat = 1;
 
     private const string TemporarySuffix = ".tmp";
@@ -21,41 +21,41 @@ internal sealed record TaskRecord
 
     public required TimeSpan StopGrace { get; init; }
 
-    /// <summary>The directory of the secrets and configs.</summary>
+    /// <summary>Gets the directory that holds the task's secrets and configs.</summary>
     public required string DependencyDirectory { get; init; }
 
-    /// <summary>The user from <see cref="ServiceUsers"/>. Null if the task has another user.</summary>
+    /// <summary>Gets the user assigned by <see cref="ServiceUsers"/>, if any.</summary>
     public ServiceUser? ServiceUser { get; init; }
 
-    /// <summary>The cgroup of the task. Null for none.</summary>
+    /// <summary>Gets the path of the task's cgroup, if any.</summary>
     public string? Cgroup { get; init; }
 
-    /// <summary>Whether the task has no service, and so must not start again even after a power failure.</summary>
+    /// <summary>Gets whether the task is standalone (has no service) and must never rerun, even after a power failure.</summary>
     public bool IsStandalone { get; init; }
 
-    /// <summary>The working directory from the specification. Null for the task's own directory.</summary>
+    /// <summary>Gets the working directory from the specification, or null for the default.</summary>
     public string? WorkingDirectory { get; init; }
 
-    /// <summary>The working directory's inode at prepare time, which reveals if the task has replaced it.</summary>
+    /// <summary>Gets the working directory's inode at prepare time, used to detect whether the task has replaced the directory.</summary>
     public ulong WorkingDirectoryInode { get; init; }
 
-    /// <summary>The limit for each captured stream. Null if the output only goes to the log.</summary>
+    /// <summary>Gets the byte limit for each captured stream, or null if output is only logged.</summary>
     public long? MaxOutputBytes { get; init; }
 
-    /// <summary>The id of the boot during which the supervisor was started. Null if it was not started.</summary>
+    /// <summary>Gets the boot ID at the time the supervisor started, or null if it has not started.</summary>
     public string? BootId { get; init; }
 
     public int SupervisorPid { get; init; }
 
     public ulong SupervisorStartTime { get; init; }
 
-    /// <summary>Gets the user of the task's service. Null if the task has another user.</summary>
+    /// <summary>Gets the per-service user, or null if the task does not run as one.</summary>
     public UserAccount? FindServiceUser(TaskDirectory directory) =>
         ServiceUser is null ? null : UserAccount.OfService(ServiceUser.Id, directory);
 
     /// <summary>Reads a record. Returns null if there is none.</summary>
     /// <exception cref="IOException">The record cannot be read.</exception>
-    /// <exception cref="InvalidDataException">The record is damaged or has an unknown format.</exception>
+    /// <exception cref="InvalidDataException">The record is corrupt or has an unknown format.</exception>
     public static TaskRecord? Load(string path)
     {
         if (FileStatus.Get(path).Kind == FileKind.None)

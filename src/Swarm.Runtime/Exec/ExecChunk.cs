@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Runtime;
 
-/// <summary>Some bytes of the output of an <see cref="ITaskExec"/>.</summary>
-/// <param name="Stream">The output stream. A program with a terminal has only the standard output.</param>
-/// <param name="Data">The bytes. They belong to the receiver.</param>
+/// <summary>A chunk of output from an <see cref="ITaskExec"/>.</summary>
+/// <param name="Stream">The output stream. With a terminal, this is always standard output.</param>
+/// <param name="Data">The data, which the receiver owns.</param>
 public readonly record struct ExecChunk(LogStream Stream, ReadOnlyMemory<byte> Data);

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime;
 
-/// <summary>A controller that gives byte-exact access to the standard streams of its task's main program. Runs require it.</summary>
+/// <summary>
+/// A controller that gives byte-exact access to the standard streams of its task's main program. Required to support one-off runs.
+/// </summary>
 public interface ITaskAttachSource
 {
     /// <summary>Gets how long the main program ran, once it has exited. If null, the agent uses its own, less precise measurement.</summary>
@@ -12,7 +14,9 @@ public interface ITaskAttachSource
     /// which replays the output from its first byte, even if the program has exited in the meantime.
     /// </summary>
     /// <param name="input">The whole standard input, followed by end-of-file. Ignored if the program has already started.</param>
-    /// <param name="maxOutputBytes">How much of each stream the agent keeps. Everything after one more byte can be discarded.</param>
+    /// <param name="maxOutputBytes">
+    /// How many bytes of each stream the agent keeps. Output beyond this limit plus one byte can be discarded.
+    /// </param>
     /// <param name="cancellationToken">Detaches, during this call or later. The program keeps running.</param>
     /// <returns>
     /// The output, in chunks of up to 32 KiB. It completes after the program exits, and throws if some of the output is unavailable.

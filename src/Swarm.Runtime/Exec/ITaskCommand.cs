@@ -18,7 +18,7 @@ public interface ITaskCommand : IAsyncDisposable
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The exit code, or 128 plus the number of the signal that killed it.</returns>
     /// <exception cref="TaskExitException">The program ran out of memory, or its task stopped or was lost.</exception>
-    /// <exception cref="TaskExitException">It ran out of memory or was lost, or a restart may have cut off its input.</exception>
+    /// <exception cref="TaskExitException">A restart may have truncated the program's input.</exception>
     Task<int> WaitAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Kills the program and its child processes. Does nothing if it has exited.</summary>

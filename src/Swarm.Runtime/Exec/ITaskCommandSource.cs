@@ -12,7 +12,9 @@ public interface ITaskCommandSource
     /// <summary>Starts a program without a terminal, like <see cref="ITaskExecSource.StartExecAsync"/>.</summary>
     /// <param name="start">The program. Do not modify it.</param>
     /// <param name="input">The whole standard input, followed by end-of-file.</param>
-    /// <param name="maxOutputBytes">How much of each stream the agent keeps. Everything after one more byte can be discarded.</param>
+    /// <param name="maxOutputBytes">
+    /// How many bytes of each stream the agent keeps. Output beyond this limit plus one byte can be discarded.
+    /// </param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The command, which the caller disposes.</returns>
     /// <exception cref="TaskControllerException">The task is not running, or the program cannot start.</exception>

@@ -4,43 +4,41 @@ using Swarm.Api.Ext;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// A program that was started in a running task. Only one call of each method can be in progress. Different methods can run at the same
-/// time. Calls never block their thread. After a cancelled call, only dispose the program.
+/// A program started inside a running task. Different methods can be called concurrently, but calls to the same method must not overlap. No
+/// method blocks the calling thread. After a call is canceled, the only valid operation is disposal.
 /// </summary>
 /// <remarks>
-/// <see cref="IAsyncDisposable.DisposeAsync"/> ends the program if it still runs: its terminal is closed and it receives SIGHUP. If it
-/// still runs 2 s later, it is killed. Programs that it started in its session end with it.
+/// If the program is still running, <see cref="IAsyncDisposable.DisposeAsync"/> closes its terminal, sends SIGHUP and kills it if it has
+/// not exited after 2 seconds. Other processes in its session are terminated with it.
 /// </remarks>
 public interface ITaskExec : IAsyncDisposable
 {
-    /// <summary>Writes to the standard input or to the terminal. Waits while the program does not read.</summary>
-    /// <param name="data">The bytes. Do not change them before the call has completed.</param>
+    /// <summary>Writes to standard input or the terminal, waiting if the program is not reading.</summary>
+    /// <param name="data">The data to write. Do not modify it until the call completes.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the bytes are written, or when the program no longer reads its input.</returns>
+    /// <returns>A task that completes when the data is written or the program has closed its input.</returns>
     Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default);
 
-    /// <summary>Ends the standard input. A program with a terminal receives the character for the end of the input (Ctrl-D).</summary>
+    /// <summary>Closes standard input, or sends the EOF character (Ctrl-D) if the program has a terminal.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the input has ended.</returns>
+    /// <returns>A task that completes when the input is closed.</returns>
     Task CloseInputAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Changes the size of the terminal. Does nothing if the program has no terminal or has ended.</summary>
+    /// <summary>Resizes the terminal. Does nothing if the program has no terminal or has exited.</summary>
     /// <param name="size">The new size.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the size is changed.</returns>
+    /// <returns>A task that completes when the terminal is resized.</returns>
     Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default);
 
-    /// <summary>
-    /// Reads the next bytes of the output, at most 32 KiB. While nobody reads, the program has to wait when its output buffer is full.
-    /// </summary>
+    /// <summary>Reads the next chunk of output, up to 32 KiB. If output is not read, the program blocks once its buffer fills.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The bytes. Null after the end of the output.</returns>
+    /// <returns>The next chunk, or null at the end of the output.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The connection to the program was lost.</exception>
     Task<ExecChunk?> ReadOutputAsync(CancellationToken cancellationToken = default);
 
-    /// <summary>Waits until the program has ended. Read the complete output first, because the program can wait for a reader.</summary>
-    /// <param name="cancellationToken">Cancels the wait. The program continues.</param>
-    /// <returns>The exit code. If a signal ended the program, this is 128 plus the number of the signal.</returns>
+    /// <summary>Waits for the program to exit. Drain the output first, or the program may block on a full buffer.</summary>
+    /// <param name="cancellationToken">Cancels the wait. The program keeps running.</param>
+    /// <returns>The exit code, or 128 plus the signal number if the program was killed by a signal.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The connection to the program was lost.</exception>
     Task<int> WaitAsync(CancellationToken cancellationToken = default);
 }

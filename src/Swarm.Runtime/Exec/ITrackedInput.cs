@@ -17,12 +17,12 @@ public interface ITrackedInput
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum InputProgress
 {
-    /// <summary>None of it.</summary>
+    /// <summary>No input has been sent.</summary>
     Unsent,
 
-    /// <summary>An unknown part.</summary>
+    /// <summary>An unknown amount of input has been sent.</summary>
     Sending,
 
-    /// <summary>All of it.</summary>
+    /// <summary>All input has been sent.</summary>
     Sent,
 }

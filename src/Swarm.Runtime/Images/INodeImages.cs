@@ -5,27 +5,29 @@ using Swarm.Api.Ext;
 namespace Swarm.Runtime.Internal;
 
 /// <summary>
-/// The images that a node has stored. So images can reach the node without a registry. Thread-safe. All methods throw
-/// <see cref="Swarm.Core.SwarmException"/> with a message of one line.
+/// A node's local image store, which allows images to be distributed without a registry. Implementations are thread-safe and report
+/// failures as a <see cref="Swarm.Core.SwarmException"/> with a one-line message.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeImages
 {
     /// <summary>Lists the images.</summary>
-    /// <param name="name">The name of an image, for example <c>web:1.4</c>. Null or empty for all images.</param>
+    /// <param name="name">An image name such as <c>web:1.4</c>, or null or empty to list all images.</param>
     /// <param name="withLayers">
-    /// True to set <see cref="NodeImage.Layers"/>. Then <see cref="LoadAsync"/> can receive archives without the files of these layers. Leave
-    /// the layers empty if the node always needs complete archives.
+    /// Whether to populate <see cref="NodeImage.Layers"/>. Archives passed to <see cref="LoadAsync"/> may omit the reported layers, so
+    /// report none if the node requires complete archives.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The images, also those without a name. Images that only belong to other images are missing.</returns>
+    /// <returns>The images, including untagged images but not intermediate ones.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The images cannot be read.</exception>
     Task<IReadOnlyList<NodeImage>> ListAsync(string? name = null, bool withLayers = false, CancellationToken cancellationToken = default);
 
-    /// <summary>Stores all images of an archive. An image with the same name loses its name, and tasks that use it continue.</summary>
-    /// <param name="archive">The archive, in the format of <c>docker save</c>. It can be compressed. The node reads it only once.</param>
-    /// <param name="cancellationToken">Cancels the call. No image is stored completely then.</param>
-    /// <returns>The images, only with their names. An image without a name has only its id.</returns>
+    /// <summary>
+    /// Loads all images from an archive. An existing image with the same name is untagged, and tasks using it keep running.
+    /// </summary>
+    /// <param name="archive">An archive in <c>docker save</c> format, optionally compressed. The stream is read only once.</param>
+    /// <param name="cancellationToken">Cancels the call, in which case no image is fully loaded.</param>
+    /// <returns>The loaded images, with only their names set, or only the ID for untagged images.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The archive is not valid, or the disk is full.</exception>
     Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken = default);
 
@@ -33,16 +35,16 @@ public interface INodeImages
     /// <param name="name">The image name, with an optional tag or digest.</param>
     /// <param name="registryAuth">The encoded registry credentials, or an empty string.</param>
     /// <param name="cancellationToken">Cancels the wait. The pull may continue.</param>
-    /// <returns>The image, with only its name.</returns>
+    /// <returns>The image, with only its name set.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The pull failed.</exception>
     Task<IReadOnlyList<NodeImage>> PullAsync(string name, string registryAuth, CancellationToken cancellationToken = default) =>
         throw new Core.SwarmException(Core.SwarmErrorCode.Unimplemented, "this node's executor cannot pull images");
 
-    /// <summary>Removes a name from an image. If the image has no other name, it is deleted.</summary>
-    /// <param name="name">The name or the id of the image.</param>
-    /// <param name="force">True to remove the image also if it has other names, or if a stopped container uses it.</param>
+    /// <summary>Untags an image, and deletes it if no tags remain.</summary>
+    /// <param name="name">The image name or ID.</param>
+    /// <param name="force">Whether to remove the image even if it has other tags or is used by a stopped container.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The removed names, or the id of an image without a name. Empty if the node does not have the image.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">A container uses the image.</exception>
+    /// <returns>The removed names, the ID of an untagged image, or an empty list if the image was not found.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The image is in use by a container.</exception>
     Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force = false, CancellationToken cancellationToken = default);
 }

@@ -5,7 +5,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>Keeps the last lines of a task's output in memory. Thread-safe. Readers never block writers.</summary>
+/// <summary>Keeps a task's most recent output lines in memory. This type is thread-safe, and slow readers never hold up writers.</summary>
 internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvider time)
 {
     private readonly Lock _lock = new();
@@ -36,7 +36,7 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
         _waiters.WakeAll(_lock);
     }
 
-    /// <summary>Marks the end of the output. Readers that follow the log then end.</summary>
+    /// <summary>Marks the end of the output, completing any readers that are following the log.</summary>
     public void Complete()
     {
         lock (_lock)

@@ -14,14 +14,15 @@ namespace Swarm.Runtime;
 
 /// <summary>
 /// Runs tasks as delegates inside the application. Accepts generic tasks of kind <c>inproc</c> whose payload is an
-/// <see cref="InProcessSpec"/>. Each task runs in its own mailbox, so tasks also run in a simulation. Thread-safe.
+/// <see cref="InProcessSpec"/>. Each task runs in a dedicated mailbox, which lets it run under simulation too. This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>Work succeeds if it returns, or if it throws the cancellation exception after a stop request. To set an exit code, throw
-/// <see cref="TaskExitException"/>. Any other exception sets exit code 1, and its text goes to the log.</para>
-/// <para>Code inside a process cannot be killed. If the work ignores the stop request for longer than the grace period, the task becomes
+/// <para>A task succeeds if its delegate returns, or throws <c>OperationCanceledException</c> after a stop request. To set an exit code,
+/// throw <see cref="TaskExitException"/>. Any other exception is logged and results in exit code 1.</para>
+/// <para>In-process code cannot be killed. If the delegate ignores a stop request beyond the grace period, the task is marked
 /// FAILED.</para>
-/// <para>Only without <c>AddSwarmNode</c>: if you create a second <c>SwarmAgent</c> with the same executor, running work continues.</para>
+/// <para>If you create agents yourself instead of using <c>AddSwarmNode</c>, running tasks carry over to a new <c>SwarmAgent</c> that uses
+/// the same executor.</para>
 /// </remarks>
 public sealed class InProcessExecutor : ExecutorBase
 {
@@ -32,9 +33,9 @@ public sealed class InProcessExecutor : ExecutorBase
     private readonly InProcessExecutorOptions _options;
     private volatile NodeDescription? _node;
 
-    /// <summary>Creates an executor without registered work.</summary>
+    /// <summary>Creates an executor with no work registered.</summary>
     /// <param name="mailboxes">Creates the mailboxes in which the tasks run.</param>
-    /// <param name="options">The options. Null uses the defaults.</param>
+    /// <param name="options">The options, or null to use the defaults.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public InProcessExecutor(IMailboxFactory mailboxes, InProcessExecutorOptions? options = null)
         : base(RuntimePlugins.InProcess)
@@ -51,11 +52,11 @@ public sealed class InProcessExecutor : ExecutorBase
     public static GenericRuntimeSpec Pack(InProcessSpec spec) => new() { Kind = RuntimePlugins.InProcess, Payload = Payloads.Pack(spec) };
 
     /// <summary>
-    /// Registers work under a name. Task specifications use this name. Register all work before the node joins the cluster, because a task
-    /// with an unknown name is REJECTED.
+    /// Registers work under a name that task specifications can reference. Register all work before the node joins the cluster, because a
+    /// task with an unknown name is REJECTED.
     /// </summary>
     /// <param name="name">The name. Must not be empty.</param>
-    /// <param name="work">The delegate. It must return when the work is complete or the token is cancelled.</param>
+    /// <param name="work">The delegate to run. It must return when it finishes or the token is canceled.</param>
     /// <returns>This executor.</returns>
     /// <exception cref="ArgumentException">The name is empty or already registered.</exception>
     public InProcessExecutor Register(string name, Func<InProcessTaskContext, CancellationToken, Task> work) =>
@@ -66,8 +67,8 @@ public sealed class InProcessExecutor : ExecutorBase
     /// reports that it is healthy. See <see cref="InProcessTaskContext.ReportHealth"/>.
     /// </summary>
     /// <param name="name">The name. Must not be empty.</param>
-    /// <param name="work">The delegate. It must return when the work is complete or the token is cancelled.</param>
-    /// <param name="runningWhenHealthy">True if the task must wait for the first healthy report.</param>
+    /// <param name="work">The delegate to run. It must return when it finishes or the token is canceled.</param>
+    /// <param name="runningWhenHealthy">Whether the task becomes RUNNING only after it reports healthy.</param>
     /// <returns>This executor.</returns>
     /// <exception cref="ArgumentException">The name is empty or already registered.</exception>
     public InProcessExecutor Register(string name, Func<InProcessTaskContext, CancellationToken, Task> work, bool runningWhenHealthy)
@@ -138,7 +139,7 @@ public sealed class InProcessExecutor : ExecutorBase
         }
     }
 
-    /// <summary>Runs the work in a new scope of the application's services.</summary>
+    /// <summary>Waits until the host application has started.</summary>
     internal async Task WaitForApplicationAsync(CancellationToken cancellationToken)
     {
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -149,7 +150,7 @@ public sealed class InProcessExecutor : ExecutorBase
 
     internal async Task RunAsync(InProcessWork work, InProcessTaskContext context, CancellationToken stop)
     {
-        // The value is set in this async method. So it applies only to code that the work awaits or starts.
+        // Setting the async-local value here scopes it to code that the work awaits or starts.
         InProcessTaskLoggerProvider.Current = context;
         using IDisposable configuration = context.UseConfiguration(() =>
             InProcessConfiguration.Create(_options, context.WorkName, context.Settings)
@@ -211,14 +212,12 @@ public sealed class InProcessExecutor : ExecutorBase
     }
 }
 
-/// <summary>Registered work.</summary>
+/// <summary>A registered work delegate and its options.</summary>
 /// <param name="Run">The delegate.</param>
-/// <param name="RunningWhenHealthy">True if tasks become RUNNING only after the first healthy report.</param>
+/// <param name="RunningWhenHealthy">Whether the task becomes RUNNING only after it reports healthy.</param>
 internal sealed record InProcessWork(Func<InProcessTaskContext, CancellationToken, Task> Run, bool RunningWhenHealthy);
 
-/// <summary>
-/// The metrics and activities of tasks inside the process. All executors of the process share them. docs/reference/metrics.md lists them.
-/// </summary>
+/// <summary>Metrics and tracing for in-process tasks, shared by all executors in the process. See docs/reference/metrics.md.</summary>
 internal static class InProcessMetrics
 {
     public static readonly ActivitySource Activities = new(SwarmTelemetry.InProcess);

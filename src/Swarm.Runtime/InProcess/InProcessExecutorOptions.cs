@@ -7,45 +7,47 @@ namespace Swarm.Runtime;
 /// <summary>Options for <see cref="InProcessExecutor"/>.</summary>
 public sealed class InProcessExecutorOptions
 {
-    /// <summary>The maximum time for work to end after a stop request. Default: 10 s. Must not be negative.</summary>
+    /// <summary>Gets or sets how long work has to finish after a stop request. Must not be negative. The default is 10 seconds.</summary>
     public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;
 
-    /// <summary>The maximum number of stored output lines for each task. Default: 1,000. Range: 1 to 1,000,000.</summary>
+    /// <summary>Gets or sets the maximum number of output lines retained per task, from 1 to 1,000,000. The default is 1,000.</summary>
     public int MaxLogLines { get; set; } = 1000;
 
-    /// <summary>The maximum number of bytes in an output line. Longer lines are split. Default: 16 KiB. Range: 16 to 1,048,576.</summary>
+    /// <summary>
+    /// Gets or sets the maximum output line length, from 16 bytes to 1 MiB. Longer lines are split. The default is 16 KiB.
+    /// </summary>
     public int MaxLogLineBytes { get; set; } = 16 * 1024;
 
-    /// <summary>The maximum number of ports that a task can report. Default: 64. Range: 1 to 1,000.</summary>
+    /// <summary>Gets or sets the maximum number of ports a task can report, from 1 to 1,000. The default is 64.</summary>
     public int MaxPorts { get; set; } = 64;
 
-    /// <summary>The CPU capacity that the node reports, in billionths of a core. Default: 0, which reports none.</summary>
+    /// <summary>Gets or sets the CPU capacity that the node advertises, in billionths of a core. The default is 0 (none).</summary>
     public long NanoCpus { get; set; }
 
-    /// <summary>The memory that the node reports, in bytes. Default: 0, which reports none.</summary>
+    /// <summary>Gets or sets the memory capacity that the node advertises, in bytes. The default is 0 (none).</summary>
     public long MemoryBytes { get; set; }
 
     /// <summary>
-    /// The services of the application. Each task gets its own scope while it runs. Default: null, which provides no services.
+    /// Gets or sets the service provider from which each running task gets a scope. If null (the default), tasks have no services.
     /// </summary>
     public IServiceProvider? Services { get; set; }
 
     /// <summary>
-    /// The configuration section that contains one section for each registered work, by name. Default: <c>Swarm:Work</c>. Must not be
-    /// empty.
+    /// Gets or sets the configuration section that holds a subsection for each registered work name. Must not be empty. The default is
+    /// <c>Swarm:Work</c>.
     /// </summary>
     public string ConfigurationSection { get; set; } = "Swarm:Work";
 
     /// <summary>
-    /// Tasks start after this token is cancelled. <c>AddSwarmNode</c> sets it to the token of the host with this name. Default: a cancelled
-    /// token.
+    /// Gets or sets a token that must be triggered before tasks start. <c>AddSwarmNode</c> sets it to the host's <c>ApplicationStarted</c>
+    /// token. The default is already canceled.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public CancellationToken ApplicationStarted { get; set; } = new(canceled: true);
 
     /// <summary>Validates the options.</summary>
-    /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {
         Check(StopGracePeriod >= TimeSpan.Zero, nameof(StopGracePeriod), "must not be negative");

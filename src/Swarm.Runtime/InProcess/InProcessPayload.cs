@@ -10,7 +10,7 @@ namespace Swarm.Runtime;
 /// <summary>Reads the specification of <c>inproc</c> tasks.</summary>
 internal static class InProcessPayload
 {
-    // Timers support at most 49 days. A grace period of more than one day is not useful.
+    // Well below the 49-day timer limit, and longer than any useful grace period.
     private static readonly TimeSpan MaxGrace = TimeSpan.FromDays(1);
 
     /// <summary>Reads and validates the specification.</summary>
@@ -53,7 +53,7 @@ internal static class InProcessPayload
     private static InProcessSpec? Unpack(ClusterTask task) =>
         task.Spec.Generic.Payload?.TryRead(out InProcessSpec? spec) == true ? spec : null;
 
-    // Checks the fields, because a duration outside its valid range cannot be converted.
+    // Check the raw fields, because converting an out-of-range Duration throws.
     private static bool IsValidGracePeriod(Duration? grace) =>
         grace is null || (grace is { Seconds: >= 0, Nanos: >= 0 and < 1_000_000_000 } && grace.Seconds <= MaxGrace.TotalSeconds);
 }

@@ -5,7 +5,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>The work of one task. It continues when its controller is closed. Thread-safe.</summary>
+/// <summary>The execution of one in-process task, which can outlive its controller. This type is thread-safe.</summary>
 internal sealed class InProcessRun : IDisposable
 {
     private readonly Lock _lock = new();
@@ -39,10 +39,10 @@ internal sealed class InProcessRun : IDisposable
 
     public BoundedTaskLog Log { get; }
 
-    /// <summary>The maximum time for the work to end after a stop request.</summary>
+    /// <summary>Gets how long the work has to finish after a stop request.</summary>
     public TimeSpan GracePeriod { get; }
 
-    /// <summary>True if any controller has prepared or started the work.</summary>
+    /// <summary>Gets whether any controller has prepared or started the work.</summary>
     public bool Prepared
     {
         get
@@ -105,7 +105,7 @@ internal sealed class InProcessRun : IDisposable
             }
             catch (Exception e)
             {
-                // Runs the user's code. Any exception ends only this task.
+                // An exception from user code fails only this task.
                 Log.Append(LogStream.Stderr, System.Text.Encoding.UTF8.GetBytes(e.ToString()));
                 OnEnded(1, $"task: {e.GetType().Name}: {e.Message}");
             }
@@ -114,10 +114,10 @@ internal sealed class InProcessRun : IDisposable
     }
 
     /// <summary>
-    /// Requests the work to stop and waits until it ends. The grace period starts with the first call. Repeated calls do not wait longer,
-    /// because code inside the host process cannot be killed.
+    /// Asks the work to stop and waits for it to finish. The grace period runs from the first call, and later calls do not extend it, since
+    /// in-process code cannot be killed.
     /// </summary>
-    /// <returns>False if the work has not ended within the grace period.</returns>
+    /// <returns>False if the work did not finish within the grace period.</returns>
     public Task<bool> StopAsync(CancellationToken cancellationToken)
     {
         TimeSpan waited;
@@ -131,10 +131,7 @@ internal sealed class InProcessRun : IDisposable
         return WaitEndAsync(waited < GracePeriod ? GracePeriod - waited : TimeSpan.Zero, cancellationToken);
     }
 
-    /// <summary>
-    /// Cancels the work. This happens in the mailbox of the work, so that its cancellation callbacks never run at the same time as the
-    /// work.
-    /// </summary>
+    /// <summary>Cancels the work from within its mailbox, so that cancellation callbacks never run concurrently with it.</summary>
     public void RequestStop()
     {
         Mailbox? mailbox;
@@ -162,7 +159,7 @@ internal sealed class InProcessRun : IDisposable
         });
     }
 
-    /// <summary>Completes all waits for a healthy status.</summary>
+    /// <summary>Marks the work as healthy and releases any waiters.</summary>
     public void ReportHealthy()
     {
         lock (_lock)
@@ -173,7 +170,7 @@ internal sealed class InProcessRun : IDisposable
         _healthWaiters.WakeAll(_lock);
     }
 
-    /// <summary>Requests the work to stop and marks it as failed, independent of how it ends.</summary>
+    /// <summary>Asks the work to stop and marks it as failed, regardless of how it exits.</summary>
     public void ReportUnhealthy(string reason)
     {
         lock (_lock)
@@ -189,7 +186,7 @@ internal sealed class InProcessRun : IDisposable
         RequestStop();
     }
 
-    /// <summary>Waits until the work reports that it is healthy, or until it ends.</summary>
+    /// <summary>Waits until the work reports healthy or exits.</summary>
     public async Task WaitHealthyAsync(CancellationToken cancellationToken)
     {
         var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -249,9 +246,7 @@ internal sealed class InProcessRun : IDisposable
         }
     }
 
-    /// <summary>
-    /// Waits until the work ends. Returns false if the limit is reached first. Returns immediately if the work never started.
-    /// </summary>
+    /// <summary>Waits for the work to finish, if it was started. Returns false on timeout.</summary>
     public async Task<bool> WaitEndAsync(TimeSpan? limit, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -291,7 +286,7 @@ internal sealed class InProcessRun : IDisposable
         }
     }
 
-    /// <summary>Throws <see cref="TaskExitException"/> if the work ended with an error.</summary>
+    /// <summary>Throws <see cref="TaskExitException"/> if the work failed.</summary>
     public void ThrowIfFailed()
     {
         lock (_lock)

@@ -11,7 +11,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Gives work inside the application access to its task: arguments, configuration, secrets, log, ports and health. Thread-safe.
+/// Gives in-process work access to its task's arguments, configuration, secrets, log, ports and health. This type is thread-safe.
 /// </summary>
 public class InProcessTaskContext
 {
@@ -19,7 +19,7 @@ public class InProcessTaskContext
     private readonly ITaskDependencies? _dependencies;
     private Lazy<ConfigurationRoot>? _configuration;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Initializes an instance for mocking. Override every member that the test uses.</summary>
     protected InProcessTaskContext()
         : this(new ClusterTask(), new InProcessSpec(), run: null, dependencies: null, TimeProvider.System) { }
 
@@ -40,58 +40,57 @@ public class InProcessTaskContext
         Settings = new SortedDictionary<string, string>(spec.Settings, StringComparer.Ordinal);
     }
 
-    /// <summary>The definition of the task at its start. Do not change it.</summary>
+    /// <summary>Gets the task definition as it was when the task started. Do not modify it.</summary>
     public virtual ClusterTask Task { get; }
 
-    /// <summary>The name of the task. It contains the service, the slot or node, and the task id.</summary>
+    /// <summary>Gets the task name, made up of the service, the slot or node, and the task ID.</summary>
     public virtual string TaskName => ObjectNaming.GetName(Task);
 
-    /// <summary>The number of the task's slot, from 1 to the number of replicas. 0 for a global service.</summary>
+    /// <summary>Gets the task's slot number, from 1 to the replica count, or 0 for a global service.</summary>
     public virtual ulong Slot => Task.Slot;
 
-    /// <summary>The registered name of the work.</summary>
+    /// <summary>Gets the name under which the work was registered.</summary>
     public virtual string WorkName { get; }
 
-    /// <summary>The arguments from the specification.</summary>
+    /// <summary>Gets the arguments from the specification.</summary>
     public virtual IReadOnlyList<string> Arguments { get; }
 
-    /// <summary>The settings from the specification.</summary>
+    /// <summary>Gets the settings from the specification.</summary>
     public virtual IReadOnlyDictionary<string, string> Settings { get; }
 
     /// <summary>
-    /// The services of the application, in a scope that ends with the work. Examples are its configuration, its loggers and the cluster
-    /// client. If the executor has no services, each request returns null.
+    /// Gets the application's services, such as configuration, logging and the cluster client, scoped to the lifetime of the work. If the
+    /// executor has no service provider, every lookup returns null.
     /// </summary>
     public virtual IServiceProvider Services { get; internal set; } = NoServices.Instance;
 
     /// <summary>
-    /// The configuration of the work. It contains the host's section with the name of the work, below
-    /// <see cref="InProcessExecutorOptions.ConfigurationSection"/>. <see cref="Settings"/> override its values. Changes of the host's
-    /// configuration apply while the work runs. Without an application, the configuration contains only the settings.
+    /// Gets the work's configuration: the host section named after the work under
+    /// <see cref="InProcessExecutorOptions.ConfigurationSection"/>, overridden by <see cref="Settings"/>. Host configuration changes take
+    /// effect while the work is running. Without a host, it contains only the settings.
     /// </summary>
     public virtual IConfiguration Configuration => _configuration?.Value ?? InProcessConfiguration.Empty;
 
-    /// <summary>The clock of the task. Use it instead of the system clock, because simulations use virtual time.</summary>
+    /// <summary>Gets the task's time provider. Use it instead of the system clock, because simulations use virtual time.</summary>
     public virtual TimeProvider Time { get; }
 
     private InProcessRun Run => _run ?? throw NotOverridden();
 
     private ITaskDependencies Dependencies => _dependencies ?? throw NotOverridden();
 
-    /// <summary>Writes text to the standard output of the task. Text with line breaks becomes several lines.</summary>
+    /// <summary>Writes text to the task's standard output, splitting it at line breaks.</summary>
     public virtual void WriteLine(string text) => Run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 
-    /// <summary>Writes text to the error output of the task. Text with line breaks becomes several lines.</summary>
+    /// <summary>Writes text to the task's standard error, splitting it at line breaks.</summary>
     public virtual void WriteErrorLine(string text) => Run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
 
     /// <summary>
-    /// Reports to the cluster that the work listens on a port of the node. A second report for the same port and protocol replaces the
-    /// first.
+    /// Tells the cluster that the work is listening on a port on this node. Replaces any earlier report for the same port and protocol.
     /// </summary>
     /// <param name="port">The port number, 1 to 65535.</param>
-    /// <param name="name">The name of the port. Can be empty.</param>
-    /// <param name="protocol">The protocol of the port.</param>
-    /// <exception cref="ArgumentOutOfRangeException">The port is not from 1 to 65535.</exception>
+    /// <param name="name">An optional port name.</param>
+    /// <param name="protocol">The transport protocol.</param>
+    /// <exception cref="ArgumentOutOfRangeException">The port is outside the range 1 to 65535.</exception>
     /// <exception cref="SwarmException">ResourceExhausted: the task has already reported the maximum number of ports.</exception>
     public virtual void ReportPort(int port, string name = "", PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp)
     {
@@ -110,11 +109,11 @@ public class InProcessTaskContext
     }
 
     /// <summary>
-    /// Reports the health of the work. If the task waits for the first healthy report, this report makes it RUNNING. An unhealthy report
-    /// stops the work and makes the task FAILED. The restart policy of the service then decides about a replacement.
+    /// Reports the work's health. A healthy report moves a task that is waiting for one to RUNNING. An unhealthy report stops the work and
+    /// marks the task FAILED, and the service's restart policy determines whether it is replaced.
     /// </summary>
     /// <param name="isHealthy">True if the work is healthy.</param>
-    /// <param name="reason">The reason why the work is unhealthy, in one line. It becomes part of the task's error.</param>
+    /// <param name="reason">A one-line explanation of why the work is unhealthy, included in the task's error.</param>
     public virtual void ReportHealth(bool isHealthy, string reason = "")
     {
         if (isHealthy)
@@ -128,8 +127,8 @@ public class InProcessTaskContext
     }
 
     /// <summary>Gets the content of a secret that the task uses.</summary>
-    /// <param name="name">The name of the secret. For a later version of a secret, the name of the first version also works.</param>
-    /// <returns>The content. Null if the task uses no secret with this name.</returns>
+    /// <param name="name">The secret name. A rotated secret can also be found by its original name.</param>
+    /// <returns>The content, or null if the task does not reference the secret.</returns>
     public virtual ReadOnlyMemory<byte>? GetSecret(string name) =>
         TaskReferences
             .Secrets(Task, Dependencies)
@@ -139,8 +138,8 @@ public class InProcessTaskContext
             .FirstOrDefault();
 
     /// <summary>Gets the content of a config that the task uses.</summary>
-    /// <param name="name">The name of the config. For a later version of a config, the name of the first version also works.</param>
-    /// <returns>The content. Null if the task uses no config with this name.</returns>
+    /// <param name="name">The config name. A rotated config can also be found by its original name.</param>
+    /// <returns>The content, or null if the task does not reference the config.</returns>
     public virtual ReadOnlyMemory<byte>? GetConfig(string name) =>
         TaskReferences
             .Configs(Task, Dependencies)
@@ -150,8 +149,8 @@ public class InProcessTaskContext
             .FirstOrDefault();
 
     /// <summary>Gets the path of a cluster volume that the task uses.</summary>
-    /// <param name="name">The name of the volume, or <c>group:NAME</c> if the service requests any volume of a group.</param>
-    /// <returns>The path on this node. Null if the task uses no volume with this name.</returns>
+    /// <param name="name">The volume name, or <c>group:NAME</c> if the service requests a volume by group.</param>
+    /// <returns>The local path, or null if the task does not use the volume.</returns>
     public virtual string? GetVolumePath(string name) =>
         Task.GetVolumes()
             .Where(volume => string.Equals(volume.Source, name, StringComparison.OrdinalIgnoreCase))
@@ -165,10 +164,9 @@ public class InProcessTaskContext
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Sets the function that creates the configuration. It runs on first use, because thousands of tasks may never read their
-    /// configuration.
+    /// Sets the configuration factory. It runs lazily, because there may be thousands of tasks that never read their configuration.
     /// </summary>
-    /// <returns>Disposes the configuration if it was created.</returns>
+    /// <returns>An object that disposes the configuration, if it was created.</returns>
     internal IDisposable UseConfiguration(Func<ConfigurationRoot> make)
     {
         var configuration = new Lazy<ConfigurationRoot>(make);
@@ -195,13 +193,13 @@ public class InProcessTaskContext
     }
 }
 
-/// <summary>Creates the configuration for the work of one task.</summary>
+/// <summary>Builds the configuration for an in-process task.</summary>
 internal static class InProcessConfiguration
 {
     /// <summary>An empty configuration.</summary>
     public static IConfiguration Empty { get; } = new ConfigurationRoot([]);
 
-    /// <summary>Creates a configuration from the application's section for the work. The task's settings override its values.</summary>
+    /// <summary>Layers the task's settings over the application's configuration section for the work.</summary>
     public static ConfigurationRoot Create(InProcessExecutorOptions options, string work, IReadOnlyDictionary<string, string> settings)
     {
         var builder = new ConfigurationBuilder();

@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Runtime;
 
-/// <summary>Controls the work of one task inside the application.</summary>
+/// <summary>Controls an in-process task.</summary>
 internal sealed class InProcessTaskController(
     InProcessExecutor executor,
     ClusterTask task,
@@ -61,7 +61,7 @@ internal sealed class InProcessTaskController(
         bool isNew = !run.Started && run.TryStart(executor.CreateMailbox(_task.Id), stop => executor.RunAsync(work, context, stop));
         if (work.RunningWhenHealthy)
         {
-            // If the first call was cancelled, the second call waits for the same report.
+            // Wait even if already started, because this may be a retry of a canceled call.
             await run.WaitHealthyAsync(cancellationToken);
         }
 
@@ -125,7 +125,7 @@ internal sealed class InProcessTaskController(
                 + "Call InProcessExecutor.Register with this name."
         );
 
-    // Count looks up each secret and config. It throws if one is missing.
+    // Count forces every secret and config lookup, which throws if one is missing.
     private void CheckDependencies() =>
         _ = TaskReferences.Secrets(_task, dependencies).Count() + TaskReferences.Configs(_task, dependencies).Count();
 

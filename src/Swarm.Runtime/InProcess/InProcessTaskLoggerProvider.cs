@@ -4,18 +4,17 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Runtime;
 
 /// <summary>
-/// Copies log messages of in-process tasks to the log of the task. This includes all messages from code that the work awaits or starts.
-/// Other messages are ignored. Other logger providers are not affected.
-/// <para>A line has the format <c>level: category[event id]: message</c>. An exception follows on the next lines. Errors go to the error
-/// output of the task, all other messages to its standard output.</para>
-/// <para><c>UseInProcessExecutor</c> registers this provider. The logging rules of the program select levels and categories.
-/// Thread-safe.</para>
+/// Copies messages logged by an in-process task, including any code it awaits or starts, to the task's log. Other messages are ignored, and
+/// other providers are unaffected.
+/// <para>Lines have the format <c>level: category[event id]: message</c>, followed by any exception. Errors go to standard error and
+/// everything else to standard output.</para>
+/// <para>Registered by <c>UseInProcessExecutor</c> and subject to the application's log filters. This type is thread-safe.</para>
 /// </summary>
 internal sealed class InProcessTaskLoggerProvider : ILoggerProvider
 {
     private static readonly AsyncLocal<InProcessTaskContext?> Flow = new();
 
-    /// <summary>The task whose work runs in the current async flow. Null outside of a task.</summary>
+    /// <summary>Gets or sets the task running in the current async flow, if any.</summary>
     internal static InProcessTaskContext? Current
     {
         get => Flow.Value;
@@ -64,7 +63,7 @@ internal sealed class InProcessTaskLoggerProvider : ILoggerProvider
             }
         }
 
-        // The same abbreviations as the console formatter of .NET.
+        // Matches the abbreviations used by the .NET console formatter.
         private static string Word(LogLevel level) =>
             level switch
             {

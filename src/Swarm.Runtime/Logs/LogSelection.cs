@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Internal;
 
-/// <summary>Evaluates the options of a log subscription.</summary>
+/// <summary>Applies log subscription options.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LogSelection
 {
@@ -27,10 +27,10 @@ public static class LogSelection
         && (options.Since is null || line.Timestamp >= options.Since.ToDateTimeOffset());
 
     /// <summary>Gets the number of stored lines to return.</summary>
-    /// <returns>The number of last lines. 0 returns only new lines, null returns all lines.</returns>
+    /// <returns>The number of trailing lines, 0 for new lines only, or null for all lines.</returns>
     public static int? Tail(LogSubscriptionOptions options) => options.GetLastLines();
 
     /// <summary>Gets the number of stored lines to skip at the start.</summary>
-    /// <returns>The number of lines. 0 if the tail option is not positive.</returns>
+    /// <returns>The number of lines, or 0 if the tail option is not positive.</returns>
     public static int Skip(LogSubscriptionOptions options) => (int)Math.Clamp(options.Tail, 0, int.MaxValue);
 }

@@ -6,51 +6,50 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Internal;
 
-/// <summary>A network that the container of a task joins. The container engine creates the network with these settings if it is missing.</summary>
-/// <param name="Id">The id of the network object.</param>
-/// <param name="Name">The name of the network in the engine.</param>
-/// <param name="Driver">The name of the network driver in the engine.</param>
-/// <param name="Subnets">The address ranges.</param>
+/// <summary>A network that a task's container joins. If it does not exist, the container engine creates it with these settings.</summary>
+/// <param name="Id">The cluster network ID.</param>
+/// <param name="Name">The network name in the engine.</param>
+/// <param name="Driver">The engine's network driver name.</param>
+/// <param name="Subnets">The network's subnets.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ContainerNetwork(string Id, string Name, string Driver, IReadOnlyList<IPNetwork> Subnets)
 {
     /// <summary>
-    /// The first part of the names of drivers that nodes provide for their container engine. Such a driver works only on its own node, so
-    /// nodes do not report it to the managers.
+    /// The name prefix for drivers that a node provides to its container engine. These drivers are node-local and are not advertised to the
+    /// managers.
     /// </summary>
     public const string DriverPrefix = "swarm-";
 
-    /// <summary>The name of the address driver in the engine. Default: <c>default</c>.</summary>
+    /// <summary>Gets the engine's IPAM driver name. The default is <c>default</c>.</summary>
     public string AddressDriver { get; init; } = SwarmDefaults.IpamDriver;
 
-    /// <summary>The gateways, at most one for each range. Default: none.</summary>
+    /// <summary>Gets the gateways, at most one per subnet. Empty by default.</summary>
     public IReadOnlyList<IPAddress> Gateways { get; init; } = [];
 
-    /// <summary>The options of the driver. Default: none.</summary>
+    /// <summary>Gets the driver options. Empty by default.</summary>
     public IReadOnlyDictionary<string, string> Options { get; init; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The options of the container's endpoint in the network. The engine passes them to the driver. They have priority over the options
-    /// that users set for the attachment. Default: none.
+    /// Gets the driver options for the container's endpoint, which override the user's attachment options. Empty by default.
     /// </summary>
     public IReadOnlyDictionary<string, string> EndpointOptions { get; init; } =
         new SortedDictionary<string, string>(StringComparer.Ordinal);
 
-    /// <summary>Whether the network has no connection to other networks. Default: false.</summary>
+    /// <summary>Gets whether the network is isolated from other networks. The default is false.</summary>
     public bool IsInternal { get; init; }
 
-    /// <summary>Whether users can attach their own containers. Default: false.</summary>
+    /// <summary>Gets whether users can attach standalone containers. The default is false.</summary>
     public bool IsAttachable { get; init; }
 
     /// <summary>
-    /// The definition of a network that exists on each node separately. The engine then selects the addresses. Default: null, which means that
-    /// the network connects the tasks of all nodes.
+    /// Gets the specification of a node-local network, whose addresses the engine assigns, or null (the default) for a cluster-wide
+    /// network.
     /// </summary>
     public NetworkSpec? Definition { get; init; }
 
-    /// <summary>The addresses of the task in the network, at most one for each range.</summary>
+    /// <summary>Gets the task's addresses on the network, at most one per subnet.</summary>
     public IReadOnlyList<IPAddress> Addresses { get; init; } = [];
 
-    /// <summary>The DNS servers for the container. Default: none.</summary>
+    /// <summary>Gets the container's DNS servers. Empty by default.</summary>
     public IReadOnlyList<IPAddress> DnsServers { get; init; } = [];
 }

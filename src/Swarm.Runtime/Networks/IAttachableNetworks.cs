@@ -4,53 +4,52 @@ using System.ComponentModel;
 namespace Swarm.Runtime.Internal;
 
 /// <summary>
-/// The networks that users can join with their own containers, for example with <c>docker run --network NAME</c>. The executor of containers
-/// creates these networks in its engine, also while the node has no tasks. Thread-safe.
+/// The networks that standalone containers can join, for example with <c>docker run --network NAME</c>. The container executor creates them
+/// in its engine even if the node has no tasks. Implementations are thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IAttachableNetworks
 {
     /// <summary>
-    /// Raised when <see cref="Networks"/> has changed, and when a user's container joins a network. Can be raised on any thread. Handlers
-    /// must return immediately and must not throw.
+    /// Raised on any thread when <see cref="Networks"/> changes or a standalone container joins a network. Handlers must not block or
+    /// throw.
     /// </summary>
     event EventHandler? Changed;
 
     /// <summary>
-    /// Gets the name of the driver with which the engine connects containers to the networks of the cluster. Each node on a machine has its
-    /// own, and keeps it if it gets another id, for example in another cluster. So everything in the engine with this driver belongs to the
-    /// node.
+    /// Gets the name of the driver that the engine uses for cluster networks. The name is unique to each node on a machine and survives a
+    /// node ID change, such as on joining another cluster, so it identifies the engine objects that this node owns.
     /// </summary>
-    /// <value>Default: empty, which means that the node has no such driver.</value>
+    /// <value>The driver name, or an empty string (the default) if the node has no driver.</value>
     string Driver => "";
 
-    /// <summary>Gets the networks, ordered by id. They contain no addresses.</summary>
-    /// <value>Null while the node does not know its networks yet. Then the engine must keep its networks.</value>
+    /// <summary>Gets the networks, ordered by ID and without addresses.</summary>
+    /// <value>The networks, or null if they are not known yet, in which case the engine's existing networks must be kept.</value>
     IReadOnlyList<ContainerNetwork>? Networks { get; }
 
-    /// <summary>Gets the ids of the engine's endpoints that are connected now, with those of tasks.</summary>
+    /// <summary>Gets the IDs of all connected engine endpoints, including task endpoints.</summary>
     IReadOnlyCollection<string> Endpoints { get; }
 
     /// <summary>
-    /// Gets the ids of those endpoints whose links are on the machine and not in a container. This is normal for a moment while a container
-    /// starts or stops. Otherwise the container has lost its link, for example because somebody deleted it. Then the executor connects the
-    /// container again.
+    /// Gets the IDs of endpoints whose network interface is on the host rather than in a container. This is briefly normal while a
+    /// container starts or stops. If it persists, the container has lost its interface, for example through deletion, and the executor
+    /// reconnects it.
     /// </summary>
-    /// <value>Default: none.</value>
+    /// <value>Empty by default.</value>
     IReadOnlyCollection<string> Disconnected => [];
 
     /// <summary>
-    /// Gets the ids of the tasks that hold the addresses of users' containers, by the id of the engine's endpoint. Only the engine knows
-    /// the container of an endpoint. So the executor finds the container and reports it in the status of the task.
+    /// Gets a map from engine endpoint ID to the ID of the task that holds a standalone container's address. Only the engine knows which
+    /// container owns an endpoint, so the executor looks it up and reports it in the task status.
     /// </summary>
     IReadOnlyDictionary<string, string> Attachments { get; }
 
     /// <summary>
-    /// Disconnects endpoints that the engine no longer has. The engine does not report them if it was killed, or while this program did not
-    /// run.
+    /// Disconnects endpoints that no longer exist in the engine. Removal notifications are missed if the engine is killed or this process
+    /// is not running.
     /// </summary>
-    /// <param name="endpointIds">The ids of the endpoints. Unknown ids are ignored.</param>
+    /// <param name="endpointIds">The endpoint IDs. Unknown IDs are ignored.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the endpoints are disconnected.</returns>
+    /// <returns>A task that completes when the endpoints are disconnected.</returns>
     Task RemoveEndpointsAsync(IReadOnlyCollection<string> endpointIds, CancellationToken cancellationToken = default);
 }

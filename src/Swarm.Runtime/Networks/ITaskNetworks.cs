@@ -5,47 +5,50 @@ using Swarm.Api.Objects;
 namespace Swarm.Runtime.Internal;
 
 /// <summary>
-/// Connects the tasks of a node to their networks. Executors get it from <see cref="ITaskDependencies.Networks"/>. The agent calls
-/// <see cref="DrainAsync"/> and <see cref="ReleaseAsync"/> itself. An executor calls <see cref="DrainAsync"/> only before it stops a task
-/// that it was not requested to stop, for example an unhealthy container. Thread-safe.
+/// Attaches a node's tasks to their networks. Executors get it from <see cref="ITaskDependencies.Networks"/>. The agent normally calls
+/// <see cref="DrainAsync"/> and <see cref="ReleaseAsync"/>; an executor calls <see cref="DrainAsync"/> only before stopping a task on its
+/// own initiative, such as an unhealthy container. Implementations are thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITaskNetworks
 {
-    /// <summary>Gets the networks that users can join with their own containers.</summary>
-    /// <value>Default: null. Then users cannot join networks of the cluster.</value>
+    /// <summary>Gets the networks that standalone containers can join.</summary>
+    /// <value>The networks, or null (the default) if standalone containers cannot join cluster networks.</value>
     IAttachableNetworks? Attachable => null;
 
-    /// <summary>Creates a network namespace that is connected to all networks of a task. Executors of processes use it.</summary>
-    /// <remarks>Each call for the same task returns the same namespace, also after a restart of the agent.</remarks>
-    /// <param name="task">The task. Do not change it.</param>
+    /// <summary>Creates a network namespace attached to all of a task's networks. Used by process executors.</summary>
+    /// <remarks>Calls for the same task return the same namespace, even across agent restarts.</remarks>
+    /// <param name="task">The task. Do not modify it.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>
-    /// The namespace. Null if the task must run in the network of its node: it joins no network except <c>host</c> or <c>bridge</c>, and
-    /// publishes no port on all nodes.
+    /// The namespace, or null if the task should use the host network because it joins nothing but <c>host</c> or <c>bridge</c> and
+    /// publishes no ingress ports.
     /// </returns>
-    /// <exception cref="TaskControllerException">Temporary error: this node does not know a network yet. Fatal error: this node cannot
-    /// connect tasks to networks.</exception>
+    /// <exception cref="TaskControllerException">
+    /// Temporary: this node has not received one of the networks yet. Fatal: this node does not support task networking.
+    /// </exception>
     Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
-    /// <summary>Gets the networks that the container of a task must join. Executors of containers use it.</summary>
-    /// <param name="task">The task. Do not change it.</param>
+    /// <summary>Gets the networks that a task's container must join. Used by container executors.</summary>
+    /// <param name="task">The task. Do not modify it.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The networks, in the order in which the container must join them. Empty if the task uses no network of the cluster.</returns>
+    /// <returns>The networks in the order they must be joined, or an empty list if the task uses no cluster networks.</returns>
     /// <exception cref="TaskControllerException">The same errors as for <see cref="CreateNamespaceAsync"/>.</exception>
     Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Waits until no node sends new connections to a task. Call this method before the task is stopped. Open connections continue.
+    /// Waits until all nodes stop routing new connections to a task. Call it before stopping the task. Existing connections stay open.
     /// </summary>
-    /// <param name="task">The task. Do not change it.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
-    /// <returns>Completes immediately if the task has no networks. Completes after a timeout if a node does not respond.</returns>
+    /// <param name="task">The task. Do not modify it.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>
+    /// A task that completes when draining finishes, after a timeout if a node is unresponsive, or immediately if there are no networks.
+    /// </returns>
     Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
-    /// <summary>Removes the connections of a task after its work has ended. Does nothing if the task has none.</summary>
-    /// <param name="taskId">The id of the task.</param>
+    /// <summary>Detaches a stopped task from its networks, if it has any.</summary>
+    /// <param name="taskId">The task ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the connections are removed.</returns>
+    /// <returns>A task that completes when the networks are detached.</returns>
     Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default);
 }

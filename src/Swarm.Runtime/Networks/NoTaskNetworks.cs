@@ -4,13 +4,13 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Internal;
 
-/// <summary>The networks of a node that cannot connect tasks to networks of the cluster. Thread-safe.</summary>
+/// <summary>The implementation for nodes without cluster networking. This type is thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class NoTaskNetworks : ITaskNetworks
 {
     private NoTaskNetworks() { }
 
-    /// <summary>The only instance.</summary>
+    /// <summary>Gets the singleton instance.</summary>
     public static NoTaskNetworks Instance { get; } = new();
 
     /// <inheritdoc/>
@@ -33,7 +33,7 @@ public sealed class NoTaskNetworks : ITaskNetworks
     /// <inheritdoc/>
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
-    // Networks without addresses exist on each node.
+    // An attachment without addresses is to a node-local network, which is allowed.
     private static void Check(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);

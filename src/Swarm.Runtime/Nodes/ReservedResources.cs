@@ -10,13 +10,13 @@ namespace Swarm.Runtime.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReservedResources
 {
-    /// <summary>The first part of the names of the variables. Docker uses the same names.</summary>
+    /// <summary>The environment variable prefix, which matches Docker's.</summary>
     public const string VariablePrefix = "DOCKER_RESOURCE_";
 
-    /// <summary>Gets the resources as environment variables, so that the program of the task can use them.</summary>
+    /// <summary>Formats the reserved resources as environment variables for the task.</summary>
     /// <returns>
-    /// One variable for each kind, sorted by name: <c>DOCKER_RESOURCE_GPU=GPU-1,GPU-2</c> for resources with names, and
-    /// <c>DOCKER_RESOURCE_SSD=2</c> for counted resources.
+    /// One variable per kind, sorted by name, such as <c>DOCKER_RESOURCE_GPU=GPU-1,GPU-2</c> for named resources or
+    /// <c>DOCKER_RESOURCE_SSD=2</c> for discrete ones.
     /// </returns>
     public static IEnumerable<string> ToVariables(ClusterTask task)
     {
@@ -35,8 +35,8 @@ public static class ReservedResources
             .Select(static kind => $"{VariablePrefix}{kind.Key.ToUpperInvariant()}={string.Join(',', kind)}");
     }
 
-    /// <summary>Gets the names of the resources that have a name.</summary>
-    /// <returns>The names in the order in which the node lists them.</returns>
+    /// <summary>Gets the named resources reserved for a task.</summary>
+    /// <returns>The resource names, in the order they were assigned.</returns>
     public static IEnumerable<string> GetNames(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);

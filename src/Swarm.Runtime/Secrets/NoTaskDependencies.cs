@@ -3,7 +3,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
-/// <summary>The dependencies of a node without secrets and configs.</summary>
+/// <summary>An empty set of task dependencies, with no secrets or configs.</summary>
 public sealed class NoTaskDependencies : ITaskDependencies
 {
     /// <summary>The shared instance.</summary>

@@ -7,19 +7,17 @@ namespace Swarm.Runtime;
 /// <summary>Finds the secrets and configs that a generic task uses (<see cref="TaskSpec.ResourceReferences"/>).</summary>
 public static class TaskReferences
 {
-    /// <summary>Gets the secrets that the task uses, in the order of its specification.</summary>
-    /// <param name="dependencies">The secrets and configs of the node.</param>
-    /// <returns>The secrets. Do not change them.</returns>
-    /// <exception cref="TaskControllerException">Temporary error: the node does not have one of the secrets, or does not have it
-    /// yet.</exception>
+    /// <summary>Gets the secrets that a task references, in specification order.</summary>
+    /// <param name="dependencies">The node's secrets and configs.</param>
+    /// <returns>The secrets. Do not modify them.</returns>
+    /// <exception cref="TaskControllerException">Temporary: a secret is not yet available on this node.</exception>
     public static IEnumerable<Secret> Secrets(ClusterTask task, ITaskDependencies dependencies) =>
         Referenced(task, ResourceType.Secret).Select(id => dependencies.GetSecret(id) ?? throw Missing("secret", id));
 
-    /// <summary>Gets the configs that the task uses, in the order of its specification.</summary>
-    /// <param name="dependencies">The secrets and configs of the node.</param>
-    /// <returns>The configs. Do not change them.</returns>
-    /// <exception cref="TaskControllerException">Temporary error: the node does not have one of the configs, or does not have it
-    /// yet.</exception>
+    /// <summary>Gets the configs that a task references, in specification order.</summary>
+    /// <param name="dependencies">The node's secrets and configs.</param>
+    /// <returns>The configs. Do not modify them.</returns>
+    /// <exception cref="TaskControllerException">Temporary: a config is not yet available on this node.</exception>
     public static IEnumerable<Config> Configs(ClusterTask task, ITaskDependencies dependencies) =>
         Referenced(task, ResourceType.Config).Select(id => dependencies.GetConfig(id) ?? throw Missing("config", id));
 

@@ -8,10 +8,10 @@ namespace Swarm.Runtime.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskTemplateExtensions
 {
-    /// <summary>Expands a text. A template with an error ends the task.</summary>
+    /// <summary>Expands a template string. An invalid template is fatal to the task.</summary>
     /// <param name="template">The template context.</param>
-    /// <param name="what">The name of the value for error messages, for example "environment variable X".</param>
-    /// <returns>The text with the values of the task.</returns>
+    /// <param name="what">A description of the value for error messages, such as "environment variable X".</param>
+    /// <returns>The expanded string.</returns>
     /// <exception cref="TaskControllerException">The template is invalid or not supported.</exception>
     public static string Expand(this TaskTemplate template, string text, string what)
     {
@@ -26,9 +26,9 @@ public static class TaskTemplateExtensions
         }
     }
 
-    /// <summary>Expands the values of environment variables.</summary>
+    /// <summary>Expands the value of an environment variable.</summary>
     /// <param name="template">The template context.</param>
-    /// <param name="variable">The variable, in the form NAME=VALUE. A name without a value does not change.</param>
+    /// <param name="variable">The variable, in the form NAME=VALUE. A bare name is returned unchanged.</param>
     /// <returns>The variable with the expanded value.</returns>
     /// <exception cref="TaskControllerException">The template is invalid or not supported.</exception>
     public static string ExpandVariable(this TaskTemplate template, string variable)

@@ -9,13 +9,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Internal;
 
-/// <summary>
-/// The secrets and configs of one task. Expands the data of secrets and configs that are templates. The data of other secrets and configs
-/// does not change.
-/// </summary>
-/// <param name="source">The secrets and configs of the node.</param>
-/// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
-/// <param name="node">The host name and platform of the node. Null if unknown.</param>
+/// <summary>Expands templated secrets and configs for one task, and passes the rest through unchanged.</summary>
+/// <param name="source">The node's secrets and configs.</param>
+/// <param name="environment">The task's environment variables, in the form NAME=VALUE.</param>
+/// <param name="node">The node's host name and platform, or null if unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class TemplatedDependencies(
     ITaskDependencies source,
@@ -25,7 +22,7 @@ public sealed class TemplatedDependencies(
 ) : ITaskDependencies
 {
     /// <inheritdoc/>
-    /// <exception cref="TaskControllerException">The template of the secret is invalid for this task.</exception>
+    /// <exception cref="TaskControllerException">The secret's template is invalid for this task.</exception>
     public Secret? GetSecret(string id)
     {
         Secret? secret = source.GetSecret(id);
@@ -35,7 +32,7 @@ public sealed class TemplatedDependencies(
     }
 
     /// <inheritdoc/>
-    /// <exception cref="TaskControllerException">The template of the config is invalid for this task.</exception>
+    /// <exception cref="TaskControllerException">The config's template is invalid for this task.</exception>
     public Config? GetConfig(string id)
     {
         Config? config = source.GetConfig(id);
@@ -54,8 +51,8 @@ public sealed class TemplatedDependencies(
     public Task<IReadOnlyList<IPAddress>> GetNodeAddressesAsync(CancellationToken cancellationToken = default) =>
         source.GetNodeAddressesAsync(cancellationToken);
 
-    /// <summary>Creates the template context for the environment variables of the task, which can contain secrets and configs.</summary>
-    /// <returns>The context. It fails with a temporary error if the node has not received a secret or config yet.</returns>
+    /// <summary>Creates the template context for the task's environment variables, which can reference secrets and configs.</summary>
+    /// <returns>The context. Expansion throws a temporary error if the node has not yet received a referenced secret or config.</returns>
     public TaskTemplate CreateVariableTemplate() =>
         PayloadTemplate.ForVariables(
             task,

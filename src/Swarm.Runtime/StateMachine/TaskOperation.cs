@@ -22,7 +22,7 @@ public enum TaskOperation
     /// <summary>Call <see cref="ITaskController.WaitAsync"/>.</summary>
     Wait,
 
-    /// <summary>Call <see cref="ITaskController.ShutdownAsync"/>. Cancel a wait in progress.</summary>
+    /// <summary>Cancel any pending wait and call <see cref="ITaskController.ShutdownAsync"/>.</summary>
     Shutdown,
 
     /// <summary>Call <see cref="ITaskController.TerminateAsync"/>.</summary>

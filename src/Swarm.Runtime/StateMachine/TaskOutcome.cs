@@ -8,19 +8,19 @@ namespace Swarm.Runtime.Internal;
 /// <summary>The result of an operation, as input for <see cref="TaskStateMachine"/>.</summary>
 /// <param name="Operation">The operation.</param>
 /// <param name="Kind">The kind of result.</param>
-/// <param name="Error">The error text in one line. Empty if there was no error.</param>
+/// <param name="Error">A one-line error message, or an empty string.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
 {
-    /// <summary>Gets the reason of a permanent failure.</summary>
+    /// <summary>Gets the reason for a permanent failure.</summary>
     internal StatusReason Reason { get; init; }
 
     /// <summary>Creates the result of a successful operation.</summary>
     /// <returns>The result.</returns>
     internal static TaskOutcome Success(TaskOperation operation) => new(operation, TaskOutcomeKind.Succeeded);
 
-    /// <summary>Converts the end of a controller call to a result. Unknown exceptions are permanent failures.</summary>
-    /// <param name="error">The exception of the call. Null if the call succeeded.</param>
+    /// <summary>Classifies the result of a controller call. Unrecognized exceptions are treated as permanent failures.</summary>
+    /// <param name="error">The exception thrown, or null if the call succeeded.</param>
     /// <returns>The result.</returns>
     public static TaskOutcome From(TaskOperation operation, Exception? error) =>
         error switch

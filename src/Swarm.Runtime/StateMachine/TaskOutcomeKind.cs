@@ -3,22 +3,22 @@ using System.ComponentModel;
 
 namespace Swarm.Runtime.Internal;
 
-/// <summary>The kinds of results of an operation.</summary>
+/// <summary>Specifies the result of a task operation.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum TaskOutcomeKind
 {
-    /// <summary>The operation succeeded, or was already done before.</summary>
+    /// <summary>The operation succeeded or had already been performed.</summary>
     Succeeded,
 
-    /// <summary>The work ended with an exit code other than 0.</summary>
+    /// <summary>The workload exited with a nonzero code.</summary>
     Exited,
 
     /// <summary>The operation failed permanently.</summary>
     Failed,
 
-    /// <summary>The operation failed temporarily.</summary>
+    /// <summary>The operation failed with a transient error.</summary>
     Temporary,
 
-    /// <summary>The operation was cancelled, for example after a change of the desired state.</summary>
+    /// <summary>The operation was canceled, for example because the desired state changed.</summary>
     Cancelled,
 }

@@ -7,32 +7,32 @@ using Swarm.Core.Internal;
 namespace Swarm.Runtime.Internal;
 
 /// <summary>
-/// Decides how a node changes the state of a task. All methods are pure functions of the observed state, the desired state and the result
-/// of the last operation.
+/// Determines a task's state transitions on a node. All methods are pure functions of the observed state, the desired state and the last
+/// operation's result.
 /// </summary>
 /// <remarks>
 /// The rules are:
 /// <list type="bullet">
-/// <item>The observed state never decreases.</item>
-/// <item>Progress stops when the observed state has reached the desired state. So a task with the desired state READY is prepared, but not
-/// started. An operation in progress is always completed.</item>
-/// <item>A desired state above COMPLETE means stop. The task is shut down. If that fails, it is terminated.</item>
-/// <item>An error before STARTING makes the task REJECTED. A later error makes it FAILED.</item>
-/// <item>Work that ends with exit code 0 is COMPLETE.</item>
-/// <item>After a stop request, the task becomes SHUTDOWN, independent of the exit code.</item>
-/// <item>Temporary errors and cancelled operations are repeated after <see cref="RetryDelay"/>.</item>
+/// <item>The observed state never moves backward.</item>
+/// <item>A task advances only as far as its desired state: with READY, it is prepared but not started. An operation already in progress is
+/// still completed.</item>
+/// <item>A desired state past COMPLETE shuts the task down, or terminates it if shutdown fails.</item>
+/// <item>An error results in REJECTED before STARTING, and in FAILED from then on.</item>
+/// <item>Exit code 0 results in COMPLETE.</item>
+/// <item>A stop request results in SHUTDOWN, regardless of the exit code.</item>
+/// <item>Operations that fail temporarily or are canceled are retried after <see cref="RetryDelay"/>.</item>
 /// </list>
-/// Use the class in this order: report <see cref="TaskDecision.State"/> if it changed. Wait for <see cref="TaskDecision.Delay"/>. Execute
-/// <see cref="TaskDecision.Operation"/>. Call <see cref="After"/> with the result. Call <see cref="Next"/> instead if the operation is
-/// <see cref="TaskOperation.Advance"/>. If the desired state changes, cancel the operation in progress and call <see cref="Next"/>.
+/// For each decision, report <see cref="TaskDecision.State"/> if it changed, wait for <see cref="TaskDecision.Delay"/>, run
+/// <see cref="TaskDecision.Operation"/> and pass the result to <see cref="After"/>. For <see cref="TaskOperation.Advance"/>, call
+/// <see cref="Next"/> instead. If the desired state changes, cancel the current operation and call <see cref="Next"/>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskStateMachine
 {
-    /// <summary>The delay before a retry after a temporary error: 1 s.</summary>
+    /// <summary>The delay before retrying after a temporary error (1 second).</summary>
     internal static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Decides the next operation for a task without an operation in progress.</summary>
+    /// <summary>Determines the next operation when none is in progress.</summary>
     /// <returns>The decision. Its message is empty if the state stays the same.</returns>
     public static TaskDecision Next(TaskState observed, TaskState desired)
     {
@@ -48,7 +48,7 @@ public static class TaskStateMachine
 
         return observed switch
         {
-            // An operation in progress is completed, even if the desired state is lower.
+            // Finish an operation that has already begun, even if the desired state is lower.
             TaskState.Preparing => Stay(observed, TaskOperation.Prepare),
             TaskState.Starting => Stay(observed, TaskOperation.Start),
             TaskState.Running => Stay(observed, TaskOperation.Wait),
@@ -60,7 +60,7 @@ public static class TaskStateMachine
         };
     }
 
-    /// <summary>Decides the next operation after an operation ended.</summary>
+    /// <summary>Determines the next operation after one completes.</summary>
     /// <param name="desired">The current desired state. It may have changed during the operation.</param>
     /// <param name="outcome">The result of the operation.</param>
     public static TaskDecision After(TaskState observed, TaskState desired, in TaskOutcome outcome)
@@ -74,7 +74,7 @@ public static class TaskStateMachine
         {
             TaskOperation.Shutdown or TaskOperation.Terminate => AfterStop(observed, outcome),
 
-            // The work may have ended because of the stop request, or may have left child processes. A shutdown handles both cases.
+            // Shut down regardless of the outcome: the stop request may have caused the exit, or child processes may remain.
             _ when IsStop(desired) => Stay(observed, TaskOperation.Shutdown),
             TaskOperation.None or TaskOperation.Advance => Next(observed, desired),
             _ => AfterProgress(observed, desired, outcome),

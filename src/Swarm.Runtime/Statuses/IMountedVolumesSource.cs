@@ -8,8 +8,8 @@ namespace Swarm.Runtime.Internal;
 public interface IMountedVolumesSource
 {
     /// <summary>
-    /// Gets the result of <see cref="Swarm.Core.Internal.MountedVolumes.Format"/>, as of the last call of
-    /// <see cref="IContainerStatusSource.GetContainerStatusAsync"/>. Null while it is unknown.
+    /// Gets the mounted volumes, formatted by <see cref="Swarm.Core.Internal.MountedVolumes.Format"/>, as of the last
+    /// <see cref="IContainerStatusSource.GetContainerStatusAsync"/> call, or null if unknown.
     /// </summary>
     string? Volumes { get; }
 }

@@ -3,11 +3,11 @@ using Swarm.Api;
 
 namespace Swarm.Runtime;
 
-/// <summary>A controller that reports on which ports of the node its task listens.</summary>
+/// <summary>A controller that reports the host ports its task is listening on.</summary>
 public interface IPortStatusSource
 {
-    /// <summary>Gets the known ports. Ports can become known after the start. See <see cref="ITaskStatusNotifier"/>.</summary>
+    /// <summary>Gets the ports known so far. More may be reported after startup; see <see cref="ITaskStatusNotifier"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A new status object. Null if no port is known.</returns>
+    /// <returns>A new status object, or null if no ports are known.</returns>
     Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default);
 }

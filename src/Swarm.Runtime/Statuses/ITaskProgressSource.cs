@@ -4,6 +4,6 @@ namespace Swarm.Runtime;
 /// <summary>A controller that reports the progress of a slow preparation, such as an image pull.</summary>
 public interface ITaskProgressSource
 {
-    /// <summary>Gets one line for display, or null. The agent reads it from any thread while a client is waiting.</summary>
+    /// <summary>Gets a one-line progress message, or null. The agent may read it from any thread while a client is waiting.</summary>
     string? Progress { get; }
 }

@@ -2,13 +2,13 @@
 namespace Swarm.Runtime;
 
 /// <summary>
-/// A controller whose container or port status can change while the task state stays the same. Example: a running task selects its port.
+/// A controller whose container or port status can change without a task state change, such as when a running task binds a port.
 /// </summary>
 public interface ITaskStatusNotifier
 {
     /// <summary>
-    /// Raised when the status of <see cref="IContainerStatusSource"/> or <see cref="IPortStatusSource"/> has changed. Can be raised on any
-    /// thread. Handlers must return immediately and must not throw. For longer work, post to a mailbox.
+    /// Raised on any thread when the status from <see cref="IContainerStatusSource"/> or <see cref="IPortStatusSource"/> changes. Handlers
+    /// must not block or throw; post longer work to a mailbox.
     /// </summary>
     event EventHandler? StatusChanged;
 }

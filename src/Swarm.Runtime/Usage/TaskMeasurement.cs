@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime;
 
-/// <summary>The use of CPU time and memory by one task.</summary>
+/// <summary>A task's CPU and memory usage.</summary>
 public readonly record struct TaskMeasurement
 {
-    /// <summary>Gets the time that the task has used on all CPUs since its start.</summary>
+    /// <summary>Gets the total CPU time used across all cores since the task started.</summary>
     public TimeSpan CpuTime { get; init; }
 
-    /// <summary>Gets the used memory, without files that the kernel can remove from memory.</summary>
+    /// <summary>Gets the memory in use, excluding reclaimable page cache.</summary>
     public long MemoryBytes { get; init; }
 }

@@ -9,7 +9,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>A placement constraint: KEY==VALUE or KEY!=VALUE. Immutable.</summary>
+/// <summary>An immutable placement constraint of the form KEY==VALUE or KEY!=VALUE.</summary>
 /// <remarks>
 /// The keys are node.id, node.hostname, node.ip (an address or a subnet), node.role, node.platform.os, node.platform.arch, node.labels.NAME
 /// and engine.labels.NAME.
@@ -41,8 +41,8 @@ public sealed class ConstraintExpression
     internal string UnmetReason => field ??= NodeCapabilities.DescribeUnmet(ToString()) ?? DefaultReason;
 
     /// <summary>Parses a constraint.</summary>
-    /// <param name="text">The text. Spaces around the key, the operator and the value are ignored.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the text is not a constraint. The message explains the error.</exception>
+    /// <param name="text">The string to parse. Whitespace around the key, operator and value is ignored.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the string is not a valid constraint.</exception>
     public static ConstraintExpression Parse(string text) =>
         TryParse(text, out ConstraintExpression? expression, out string? error)
             ? expression
@@ -51,13 +51,13 @@ public sealed class ConstraintExpression
     /// <summary>Parses a list of constraints.</summary>
     /// <returns>The constraints, in the same order.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: a text is not a constraint. The message contains the text and the error.
+    /// InvalidArgument: one of the strings is not a valid constraint. The message identifies it.
     /// </exception>
     public static IReadOnlyList<ConstraintExpression> ParseAll(IEnumerable<string> texts) => [.. texts.Select(Parse)];
 
-    /// <summary>Parses a constraint.</summary>
-    /// <param name="error">The error, in one line.</param>
-    /// <returns>False if the text is not a constraint.</returns>
+    /// <summary>Attempts to parse a constraint.</summary>
+    /// <param name="error">A one-line error message, if parsing fails.</param>
+    /// <returns>True if the string is a valid constraint.</returns>
     public static bool TryParse(
         string text,
         [NotNullWhen(true)] out ConstraintExpression? expression,
@@ -75,7 +75,7 @@ public sealed class ConstraintExpression
         return true;
     }
 
-    /// <summary>Checks whether a node meets the constraint. No node meets a constraint with an unknown key.</summary>
+    /// <summary>Checks whether a node meets the constraint. A constraint with an unknown key never matches.</summary>
     /// <returns>True if the node meets the constraint.</returns>
     public bool Matches(Node node)
     {
@@ -90,7 +90,7 @@ public sealed class ConstraintExpression
     }
 
     /// <summary>
-    /// Checks whether a task can stay on its node. The task can stay while the node has not reported the value that the constraint compares.
+    /// Checks whether an existing task can stay on a node. An attribute that the node has not reported yet does not count as a violation.
     /// </summary>
     /// <returns>False if the node is known to violate the constraint.</returns>
     public bool Allows(Node node) => Matches(node) || !_attribute.IsKnown(node);
@@ -99,10 +99,10 @@ public sealed class ConstraintExpression
     public override string ToString() => Key + (Operator == ConstraintOperator.Equal ? "==" : "!=") + Value;
 }
 
-/// <summary>Compares the address of a node with an address or a subnet.</summary>
+/// <summary>Matches a node's address against an address or subnet.</summary>
 internal static class AddressMatch
 {
-    /// <summary>Whether an address equals the desired address or is in the desired subnet. Null if the desired text is invalid.</summary>
+    /// <summary>Returns whether an address matches the desired address or subnet, or null if the latter cannot be parsed.</summary>
     public static bool? Test(string desired, string address)
     {
         int slash = desired.IndexOf('/', StringComparison.Ordinal);
@@ -137,7 +137,7 @@ internal static class AddressMatch
             && (rest == 0 || (left[whole] ^ right[whole]) >> (8 - rest) == 0);
     }
 
-    /// <summary>Parses only the usual notation. The parser of .NET also accepts texts such as "1" and "0x7f.1".</summary>
+    /// <summary>Parses standard notation only. <c>IPAddress.TryParse</c> alone would also accept "1" and "0x7f.1".</summary>
     private static IPAddress? Read(string text)
     {
         bool usual =

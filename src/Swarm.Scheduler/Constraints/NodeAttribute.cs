@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>A node attribute that constraints and preferences can use. The key is parsed once and then read for many nodes.</summary>
+/// <summary>A node attribute referenced by a constraint or preference. The key is parsed once and evaluated against many nodes.</summary>
 internal readonly struct NodeAttribute
 {
     private const string NodeLabels = "node.labels.";
@@ -36,15 +36,15 @@ internal readonly struct NodeAttribute
         };
     }
 
-    /// <summary>The property of a node that contains the attribute.</summary>
+    /// <summary>Specifies where an attribute's value comes from.</summary>
     public enum Source
     {
-        /// <summary>No property: the key is unknown.</summary>
+        /// <summary>The key is not recognized.</summary>
         Unknown,
 
         Id,
 
-        /// <summary>The host name, if it belongs to the node.</summary>
+        /// <summary>The host name, if confirmed as belonging to this node.</summary>
         Hostname,
 
         Address,
@@ -58,19 +58,19 @@ internal readonly struct NodeAttribute
         /// <summary>The CPU architecture.</summary>
         Architecture,
 
-        /// <summary>A label that an operator set.</summary>
+        /// <summary>A label set by an operator.</summary>
         NodeLabel,
 
-        /// <summary>A label that the engine reports.</summary>
+        /// <summary>A label reported by the engine.</summary>
         EngineLabel,
     }
 
-    /// <summary>The property that contains the attribute.</summary>
+    /// <summary>Gets the source of the attribute's value.</summary>
     public Source Kind { get; }
 
     public bool IsLabel => Kind is Source.NodeLabel or Source.EngineLabel;
 
-    /// <summary>Gets the value. Empty if the node does not have it. Null if the key is unknown.</summary>
+    /// <summary>Gets the value, an empty string if the node lacks the attribute, or null if the key is not recognized.</summary>
     public string? Of(Node node) =>
         Kind switch
         {
@@ -86,7 +86,7 @@ internal readonly struct NodeAttribute
             _ => null,
         };
 
-    /// <summary>Gets whether the node has reported the value. Then an empty value means that the node does not have the attribute.</summary>
+    /// <summary>Gets whether the node has reported this attribute, in which case an empty value means it is really absent.</summary>
     public bool IsKnown(Node node) =>
         Kind switch
         {

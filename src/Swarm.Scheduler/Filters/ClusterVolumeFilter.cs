@@ -3,10 +3,10 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Accepts nodes on which all cluster volumes of the task are available.</summary>
+/// <summary>Accepts nodes where all of the task's cluster volumes are available.</summary>
 /// <remarks>
-/// The access mode of a volume limits the nodes and the tasks that can use it at the same time. A task uses its volumes until its work has
-/// ended. The scheduler stores the selected volumes in the task.
+/// A volume's access mode limits which nodes and tasks can use it concurrently. The scheduler records the selected volumes in the task,
+/// which holds them until it has stopped.
 /// </remarks>
 internal sealed class ClusterVolumeFilter : IFilterPlugin
 {
@@ -16,7 +16,7 @@ internal sealed class ClusterVolumeFilter : IFilterPlugin
     public string Name => PluginName;
 
     /// <inheritdoc/>
-    /// <remarks>The scheduler also tries the tasks again when another task has released a volume.</remarks>
+    /// <remarks>The scheduler also retries pending tasks when another task releases a volume.</remarks>
     public IReadOnlyList<QueueingHint> QueueingHints { get; } =
     [
         QueueingHint.ForNodes(NodeChangeKinds.Plugins),
@@ -41,7 +41,7 @@ internal sealed class ClusterVolumeFilter : IFilterPlugin
     public string Explain(PlacementContext context, string reason, int nodes) =>
         nodes == 1 ? reason + " (1 node)" : $"{reason} ({nodes} nodes)";
 
-    // Most changes of a volume are about its status on nodes. They do not help a waiting task.
+    // Most volume updates only change per-node status, which cannot unblock a pending task.
     private static bool HaveSameUse(Volume old, Volume now) =>
         old.Spec?.Availability == now.Spec?.Availability && Equals(old.VolumeInfo, now.VolumeInfo);
 }

@@ -4,7 +4,9 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler.Internal;
 
-/// <summary>Accepts nodes that meet all constraints and are not reserved for others. No node meets an invalid constraint.</summary>
+/// <summary>
+/// Accepts nodes that meet all constraints and are not reserved for other workloads. An invalid constraint matches no nodes.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ConstraintFilter : IFilterPlugin
 {

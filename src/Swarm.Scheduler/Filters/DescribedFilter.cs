@@ -5,8 +5,8 @@ using Swarm.Scheduler.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// Explains why a node that has not described itself is not suitable. It rejects no node itself. Other filters do, because the node has not
-/// reported the value that they compare.
+/// Supplies a clearer explanation when another filter rejects a node only because it has not reported its description yet. Never rejects a
+/// node itself.
 /// </summary>
 internal sealed class DescribedFilter : IFilterPlugin
 {
@@ -15,7 +15,7 @@ internal sealed class DescribedFilter : IFilterPlugin
     public IReadOnlyList<QueueingHint> QueueingHints { get; } =
     [QueueingHint.ForNodes(NodeChangeKinds.Capacity | NodeChangeKinds.Plugins | NodeChangeKinds.Attributes)];
 
-    /// <summary>Whether a filter rejected a node only because the node has not reported the value.</summary>
+    /// <summary>Determines whether a node was rejected only because it has not reported the value that the filter checks.</summary>
     public static bool IsUnknown(PlacementContext context, NodeInfo node, IFilterPlugin rejectedBy) =>
         !node.IsDescribed
         && rejectedBy switch

@@ -3,8 +3,8 @@ using Swarm.Api;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Accepts nodes on which the host ports of the task are free.</summary>
-/// <remarks>The ports are part of the task's endpoint, so this filter does not reserve them.</remarks>
+/// <summary>Accepts nodes where the task's host ports are free.</summary>
+/// <remarks>Ports are tracked through the task's endpoint, so this filter does not need to reserve them.</remarks>
 internal sealed class HostPortFilter : IFilterPlugin
 {
     /// <inheritdoc/>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Accepts nodes that have fewer active tasks of the service than its limit for one node.</summary>
+/// <summary>Accepts nodes that are below the service's per-node replica limit.</summary>
 internal sealed class MaxReplicasFilter : IFilterPlugin
 {
     /// <inheritdoc/>

@@ -2,11 +2,11 @@
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// Keeps the tasks of one overlay network on one kind of worker: on Docker Engines in swarm mode, or on nodes of this project. Their networks
-/// are not connected, unless a node takes part in the gossip protocol of the engines. The first task of a network decides.
+/// Keeps an overlay network's tasks on one kind of worker: either Docker Engines in swarm mode or native nodes. The two cannot communicate
+/// unless the native node joins Docker's gossip protocol. The first task placed on a network determines the kind.
 /// </summary>
 /// <remarks>
-/// Published ports do not count: each kind of worker forwards connections to its own tasks. Networks of a single node do not count either.
+/// Node-local networks are exempt, as are published ports, because each kind of worker routes connections to its own tasks.
 /// </remarks>
 internal sealed class NetworkReachFilter : IFilterPlugin
 {
@@ -16,7 +16,7 @@ internal sealed class NetworkReachFilter : IFilterPlugin
     public string Name => PluginName;
 
     /// <inheritdoc/>
-    /// <remarks>The scheduler also tries the tasks again when the last task has left a network.</remarks>
+    /// <remarks>The scheduler also retries pending tasks when the last task leaves a network.</remarks>
     public IReadOnlyList<QueueingHint> QueueingHints { get; } =
     [QueueingHint.ForNodes(NodeChangeKinds.Plugins | NodeChangeKinds.Attributes)];
 

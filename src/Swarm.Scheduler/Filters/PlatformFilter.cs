@@ -4,9 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Scheduler;
 
-/// <summary>
-/// Accepts nodes with a platform that the task supports. An empty list means any platform. An empty field means any value.
-/// </summary>
+/// <summary>Accepts nodes whose platform the task supports. An empty list or field matches anything.</summary>
 internal sealed class PlatformFilter : IFilterPlugin
 {
     /// <inheritdoc/>
@@ -46,7 +44,7 @@ internal sealed class PlatformFilter : IFilterPlugin
     private static bool Fits(string desired, string actual) =>
         desired.Length == 0 || string.Equals(desired, actual, StringComparison.OrdinalIgnoreCase);
 
-    // Images use the architecture names of Go. Kernels use the names of uname.
+    // Images use Go's architecture names, while kernels report uname's.
     private static string Normal(string architecture) =>
         architecture switch
         {

@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Accepts nodes that list the runtime and the volume, network and log drivers of the task as plugins.</summary>
+/// <summary>Accepts nodes that advertise the task's runtime and its volume, network and log drivers.</summary>
 internal sealed class PluginFilter : IFilterPlugin
 {
     /// <inheritdoc/>
@@ -34,7 +34,7 @@ internal sealed class PluginFilter : IFilterPlugin
         $"{reason}: {context.Requirements.Drivers.DescribeMissing()}";
 }
 
-/// <summary>The runtime of a task, and its drivers for volumes, networks and logs. Nodes list them as plugins.</summary>
+/// <summary>The runtime and the volume, network and log drivers that a task requires. Nodes advertise these as plugins.</summary>
 internal sealed class RequiredDrivers
 {
     private readonly List<(string Type, string Name)> _drivers = [];
@@ -51,7 +51,7 @@ internal sealed class RequiredDrivers
         _logDriver = _logDriver == "none" ? "" : _logDriver;
         foreach (Mount mount in spec?.Container?.Mounts ?? [])
         {
-            // Every engine has the volume driver "local".
+            // The "local" volume driver is built into every engine.
             if (mount.Type == Mount.Types.Type.Volume && mount.VolumeOptions?.DriverConfig?.Name is { Length: > 0 } volume and not "local")
             {
                 _drivers.Add(("Volume", volume));
@@ -60,7 +60,7 @@ internal sealed class RequiredDrivers
 
         foreach (NetworkAttachment attachment in task.Networks)
         {
-            // Most networks have the same driver.
+            // Skip duplicates, since most networks use the same driver.
             if (
                 attachment.Network?.DriverState?.Name is { Length: > 0 } network
                 && !_drivers.Contains((NetworkDrivers.PluginType, network))
@@ -71,12 +71,12 @@ internal sealed class RequiredDrivers
         }
     }
 
-    /// <summary>Whether a node lists all of them.</summary>
+    /// <summary>Determines whether a node advertises the runtime and all required drivers.</summary>
     public bool AreOn(Node node)
     {
         if (node.Description?.Engine is not { } engine)
         {
-            // The node does not report its plugins. Assume that it can only run containers.
+            // Assume that a node with no engine description can run only containers.
             return _isContainer;
         }
 
@@ -86,10 +86,10 @@ internal sealed class RequiredDrivers
         return runs && logs && AreListed(plugins);
     }
 
-    /// <summary>Describes all that a node can lack. Each node can lack a different driver.</summary>
+    /// <summary>Lists everything that might be missing, since different nodes can lack different drivers.</summary>
     public string DescribeMissing()
     {
-        // The docker command shows only the start of this text. So the drivers that nodes often lack come first.
+        // The Docker CLI truncates this message, so list the likeliest culprits first.
         IEnumerable<string> missing =
         [
             .. _drivers.Select(static d => $"no {d.Type.ToLowerInvariant()} driver {d.Name}"),
@@ -111,7 +111,7 @@ internal sealed class RequiredDrivers
         return true;
     }
 
-    // These methods run for each node and task. They use indexes, because an enumerator of a repeated field allocates memory.
+    // Hot path, run per node and task. Use index loops, because enumerating a RepeatedField allocates.
     private static bool ListsAny(RepeatedField<PluginDescription> plugins, string type)
     {
         for (int i = 0; i < plugins.Count; i++)

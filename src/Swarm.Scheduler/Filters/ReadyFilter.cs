@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Accepts nodes that are READY and ACTIVE. A container also needs space on the disk of the engine. Each scheduler runs this filter first.</summary>
+/// <summary>
+/// Accepts nodes that are READY and ACTIVE and, for container tasks, whose engine has free disk space. This filter always runs first.
+/// </summary>
 internal sealed class ReadyFilter : IFilterPlugin
 {
     /// <summary>The reason for a rejection.</summary>

@@ -7,8 +7,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Scheduler.Internal;
 
 /// <summary>
-/// Accepts nodes with enough free CPU, memory and generic resources for the reservations of the task. Ignores limits. Reserves the generic
-/// resources.
+/// Accepts nodes with enough free CPU, memory and generic resources for the task's reservations, and reserves the generic resources. Limits
+/// are ignored.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
@@ -19,7 +19,7 @@ public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
     /// <inheritdoc/>
     public IReadOnlyList<QueueingHint> QueueingHints { get; } = [QueueingHint.ForNodes(NodeChangeKinds.Capacity)];
 
-    /// <summary>Checks whether a node has the generic resource with this name, and no task uses it.</summary>
+    /// <summary>Checks whether a named generic resource exists on a node and is unreserved.</summary>
     public static bool IsFree(NodeInfo node, NamedGenericResource resource) =>
         node.Node.Description?.Resources?.Generic.Any(r => resource.Equals(r.NamedResourceSpec)) == true
         && !node.IsReserved(resource.Kind, resource.Value);
@@ -56,25 +56,25 @@ public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
     }
 }
 
-/// <summary>A resource that a task reserves. Counts the nodes that have too little of it, and explains the shortage.</summary>
+/// <summary>Counts the nodes that lack enough of one requested resource, and explains the shortage.</summary>
 /// <param name="name">The resource, for example "memory".</param>
 /// <param name="needed">The amount that the task reserves.</param>
-/// <param name="free">Gets the free amount of a node.</param>
-/// <param name="format">Formats an amount for people.</param>
+/// <param name="free">Gets the amount available on a node.</param>
+/// <param name="format">Formats an amount for display.</param>
 internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo, Int128> free, Func<Int128, string> format)
 {
     private static readonly string[] SizeUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
 
     private Int128 _maxFree;
 
-    /// <summary>The number of nodes with too little of the resource.</summary>
+    /// <summary>Gets the number of nodes that are short of the resource.</summary>
     public int Nodes { get; private set; }
 
     public string Name => name;
 
     public Int128 Needed => needed;
 
-    /// <summary>Gets how much a node would have left after the reservation. Negative if it has too little.</summary>
+    /// <summary>Gets how much a node would have left after the reservation. A negative value is a shortfall.</summary>
     public Int128 SurplusOn(NodeInfo node) => free(node) - needed;
 
     /// <summary>Gets all resources that a task reserves.</summary>
@@ -131,12 +131,12 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
     }
 
     /// <summary>Explains the shortage. Example: "memory (8 GiB needed, at most 3.5 GiB free)".</summary>
-    /// <param name="all">The number of nodes that the whole text is about. Another number of nodes is named.</param>
+    /// <param name="all">The node count in the enclosing message. This resource's count is shown only if it differs.</param>
     public string Explain(int all) =>
         $"{(Nodes == all ? name : Rejections.Describe(name, Nodes))} "
         + $"({format(needed)} needed, {(_maxFree > 0 ? "at most " + format(_maxFree) : "none")} free)";
 
-    /// <summary>Formats an amount of CPU. The unit is a billionth of a CPU. Example: "1.5".</summary>
+    /// <summary>Formats nano-CPUs as a CPU count, such as "1.5".</summary>
     private static string Processors(Int128 nanoCpus) => Round((double)nanoCpus / 1e9);
 
     /// <summary>Formats a number of bytes. Example: "3.5 GiB".</summary>
@@ -152,7 +152,7 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
         return $"{Round(value)} {SizeUnits[unit]}";
     }
 
-    // Few digits: a small change of the load must not change the text, because it is stored in each pending task.
+    // Round coarsely. The message is stored in every pending task, so small load changes should not alter it.
     private static string Round(double value) =>
         value.ToString(
             value switch

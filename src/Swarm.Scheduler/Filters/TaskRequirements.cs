@@ -6,7 +6,7 @@ using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The requirements of a task, in the form that the filters need. Each part is read from the task once.</summary>
+/// <summary>A task's requirements, lazily parsed and cached for the filters.</summary>
 internal sealed class TaskRequirements(ClusterTask task)
 {
     private ResourceShortage[]? _resources;
@@ -17,20 +17,20 @@ internal sealed class TaskRequirements(ClusterTask task)
     private ConstraintExpression[]? _constraints;
     private bool _hasInvalidConstraint;
 
-    /// <summary>The reserved resources, and the number of nodes with too little of them.</summary>
+    /// <summary>Gets the requested resources, each with a count of the nodes that are short of it.</summary>
     public ResourceShortage[] Resources => _resources ??= ResourceShortage.Of(task);
 
     public RequiredDrivers Drivers => _drivers ??= new RequiredDrivers(task);
 
     public (PortConfig.Types.Protocol Protocol, uint Port)[] HostPorts => _hostPorts ??= [.. TaskDemands.HostPorts(task)];
 
-    /// <summary>The networks that connect the task with tasks on other nodes.</summary>
+    /// <summary>Gets the task's overlay networks, excluding ingress.</summary>
     public (string Id, string Name)[] Networks => _networks ??= task.Networks.Count == 0 ? [] : [.. NetworkTaskCounts.NetworksOf(task)];
 
     /// <summary>The cluster volumes that the task needs.</summary>
     public VolumeRequest[] Volumes => _volumes ??= [.. TaskVolumes.GetRequests(task.Spec)];
 
-    /// <summary>The placement constraints. Null if one of them is invalid.</summary>
+    /// <summary>Gets the placement constraints, or null if any is invalid.</summary>
     public ConstraintExpression[]? Constraints
     {
         get

@@ -7,8 +7,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// Counts the tasks in each overlay network on nodes that cannot reach all other nodes. Tasks on nodes that reach all of them do not count.
-/// Not thread-safe.
+/// Counts each overlay network's tasks by kind of node, ignoring nodes that can reach both kinds. This type is not thread-safe.
 /// </summary>
 internal sealed class NetworkTaskCounts
 {
@@ -26,8 +25,8 @@ internal sealed class NetworkTaskCounts
     }
 
     /// <summary>
-    /// Gets the id and the name of each network that connects the tasks of several nodes. The network for published ports is not included:
-    /// each kind of node forwards connections to its own tasks.
+    /// Gets the ID and name of each of a task's overlay networks. The ingress network is excluded, because each kind of node routes
+    /// connections to its own tasks.
     /// </summary>
     public static IEnumerable<(string Id, string Name)> NetworksOf(ClusterTask task)
     {
@@ -40,7 +39,7 @@ internal sealed class NetworkTaskCounts
         }
     }
 
-    /// <summary>Adds the networks of a task (sign 1) or removes them (sign -1).</summary>
+    /// <summary>Adds a task to its networks' counts (sign 1) or removes it (sign -1).</summary>
     public void Book(ClusterTask task, NetworkReach reach, int sign)
     {
         if (task.Networks.Count == 0 || reach is NetworkReach.None or NetworkReach.All)
@@ -61,7 +60,7 @@ internal sealed class NetworkTaskCounts
         }
     }
 
-    /// <summary>Whether a node can reach all tasks of a network.</summary>
+    /// <summary>Determines whether a node can reach every task on a network.</summary>
     public bool CanReach(string networkId, NetworkReach reach) =>
         _tasks.Count == 0
         || !_tasks.TryGetValue(networkId, out (int OnDockerEngines, int OnNodes) count)
@@ -70,7 +69,7 @@ internal sealed class NetworkTaskCounts
             && (count.OnNodes == 0 || reach.HasFlag(NetworkReach.Nodes))
         );
 
-    /// <summary>Returns whether the last task has left a network since the last call.</summary>
+    /// <summary>Returns whether any network has lost its last counted task since the previous call.</summary>
     public bool TakeFreedNetworks()
     {
         bool freed = _hasFreedNetworks;
@@ -80,8 +79,8 @@ internal sealed class NetworkTaskCounts
 }
 
 /// <summary>
-/// The kinds of nodes with which a node can share overlay networks. Docker Engines in swarm mode connect their tasks only with each other, and
-/// so do the nodes of this project. A node that takes part in the gossip protocol of the engines connects both.
+/// The kinds of nodes that a node can share overlay networks with. Docker Engines in swarm mode and native nodes each reach only their own
+/// kind, except that a native node that joins Docker's gossip protocol reaches both.
 /// </summary>
 [Flags]
 internal enum NetworkReach
@@ -92,7 +91,7 @@ internal enum NetworkReach
     /// <summary>Docker Engines in swarm mode.</summary>
     DockerEngines = 1,
 
-    /// <summary>Nodes of this project.</summary>
+    /// <summary>Native nodes, which run this library's agent.</summary>
     Nodes = 2,
 
     All = DockerEngines | Nodes,

@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Keeps lists of the ready nodes that meet recently used sets of constraints.</summary>
+/// <summary>Caches, for recently used constraint sets, the ordered list of ready nodes that match.</summary>
 /// <remarks>
-/// If few nodes meet the constraints, placement does not have to skip all the others. This matters because the other nodes get no tasks of
-/// the group and so stay first in the common order. The number of sets is limited: the least recently used set is replaced. The first use
-/// of a set only stores its constraints. The second use creates the list.
+/// Without this cache, placement would keep scanning past non-matching nodes, which receive none of the group's tasks and so stay at the
+/// front of the load order. A list is built the second time its constraint set is used, and the least recently used set is evicted.
 /// </remarks>
 internal sealed class ConstrainedOrders(NodeSet nodes)
 {
-    /// <summary>The maximum number of sets. Each node has one bit for each set.</summary>
+    /// <summary>The cache capacity. Each set takes one bit in a per-node mask.</summary>
     public const int MaxSets = 32;
 
     private readonly Slot[] _slots = new Slot[MaxSets];
     private long _useCount;
     private int _used;
 
-    /// <summary>Gets the nodes that meet the constraints. Null if there is no list yet.</summary>
+    /// <summary>Gets the nodes that meet the constraints, or null if the set was not cached.</summary>
     public NodeOrder? Find(string key, IReadOnlyList<ConstraintExpression> constraints)
     {
         _useCount++;
@@ -40,7 +39,7 @@ internal sealed class ConstrainedOrders(NodeSet nodes)
         return null;
     }
 
-    /// <summary>Determines which sets of constraints a node meets. The node must not be in any list.</summary>
+    /// <summary>Recomputes which constraint sets a node matches. Remove the node from all lists first.</summary>
     public void UpdateSets(NodeInfo node)
     {
         node.ConstraintSets = 0;

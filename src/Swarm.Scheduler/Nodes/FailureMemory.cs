@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Remembers which service versions recently failed on which nodes. The number of failures is limited.</summary>
+/// <summary>A bounded history of which service versions recently failed on which nodes.</summary>
 internal sealed class FailureMemory(PlacementOptions options)
 {
     private static readonly SortedDictionary<string, NodeInfo> NoNodes = new(StringComparer.Ordinal);
@@ -9,7 +9,7 @@ internal sealed class FailureMemory(PlacementOptions options)
     private readonly Queue<(NodeInfo Node, ServiceVersion Version, string TaskId, DateTimeOffset At)> _order = new();
     private readonly Dictionary<ServiceVersion, SortedDictionary<string, NodeInfo>> _nodes = [];
 
-    /// <summary>Adds the failure of a task on a node, if the failure is recent.</summary>
+    /// <summary>Records a task failure on a node, if it falls within the failure window.</summary>
     public void Add(NodeInfo node, ServiceVersion version, string taskId, DateTimeOffset at, DateTimeOffset now)
     {
         RemoveOld(now);
@@ -28,23 +28,21 @@ internal sealed class FailureMemory(PlacementOptions options)
         _order.Enqueue((node, version, taskId, at));
     }
 
-    /// <summary>
-    /// Gets the number of recent failures of a service version on a node. Returns 0 if the number is below the threshold.
-    /// </summary>
+    /// <summary>Gets a service version's recent failure count on a node, or 0 if it is below the threshold.</summary>
     public int Weight(NodeInfo node, ServiceVersion? version, DateTimeOffset now)
     {
         int count = version is { } v && node.Failures is { } failures ? failures.Count(v, now - options.FailureWindow) : 0;
         return count >= options.FailureThreshold ? count : 0;
     }
 
-    /// <summary>Whether a service version failed on any node.</summary>
+    /// <summary>Determines whether a service version has failed on any node.</summary>
     public bool HasFailed(ServiceVersion? version) => version is { } v && _nodes.ContainsKey(v);
 
-    /// <summary>Gets the nodes on which a service version failed, ordered by id.</summary>
+    /// <summary>Gets the nodes where a service version has failed, ordered by ID.</summary>
     public IEnumerable<NodeInfo> NodesOf(ServiceVersion? version) =>
         (version is { } v ? _nodes.GetValueOrDefault(v) : null)?.Values ?? NoNodes.Values;
 
-    // The reported times can be out of order. Then an old failure is removed a little later.
+    // Timestamps can arrive out of order, which only delays the eviction of an expired entry.
     private void RemoveOld(DateTimeOffset now)
     {
         while (
@@ -66,14 +64,14 @@ internal sealed class FailureMemory(PlacementOptions options)
     }
 }
 
-/// <summary>The remembered failures of one node: for each service version, the failed tasks and their times.</summary>
+/// <summary>One node's failed tasks and their failure times, grouped by service version.</summary>
 internal sealed class FailureList
 {
     private readonly Dictionary<ServiceVersion, List<(string TaskId, DateTimeOffset At)>> _failures = [];
 
     public bool IsEmpty => _failures.Count == 0;
 
-    /// <summary>Adds the failure of a task. Returns false if it was already added.</summary>
+    /// <summary>Records a task failure. Returns false if it was already recorded.</summary>
     public bool Add(ServiceVersion version, string taskId, DateTimeOffset at)
     {
         if (!_failures.TryGetValue(version, out List<(string TaskId, DateTimeOffset At)>? list))

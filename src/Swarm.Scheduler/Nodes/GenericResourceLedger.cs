@@ -4,14 +4,15 @@ using Swarm.Api;
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// The generic resources that the tasks of one node use. If the node lists a kind by name, tasks get names. Otherwise they get a number.
+/// Tracks the generic resources in use on a node. A kind is allocated by name if the node advertises named resources for it, and by count
+/// otherwise.
 /// </summary>
 internal sealed class GenericResourceLedger
 {
     private readonly Dictionary<(string Kind, string Value), int> _names = [];
     private readonly Dictionary<string, Int128> _counts = new(StringComparer.Ordinal);
 
-    /// <summary>Adds the resources of a task (sign 1) or removes them (sign -1).</summary>
+    /// <summary>Reserves (sign 1) or releases (sign -1) a task's resources.</summary>
     public void Book(IEnumerable<GenericResource> held, int sign)
     {
         foreach (GenericResource resource in held)
@@ -27,10 +28,10 @@ internal sealed class GenericResourceLedger
         }
     }
 
-    /// <summary>Whether a task uses the resource with this name.</summary>
+    /// <summary>Determines whether a named resource is in use.</summary>
     public bool IsReserved(string kind, string name) => _names.ContainsKey((kind, name));
 
-    /// <summary>Gets the free amount of a kind. Negative if the tasks use more than the node has.</summary>
+    /// <summary>Gets the available amount of a resource kind, which is negative if the node is overcommitted.</summary>
     public Int128 Free(Resources? capacity, string kind)
     {
         List<string> names = Names(capacity, kind);
@@ -51,7 +52,7 @@ internal sealed class GenericResourceLedger
         return free;
     }
 
-    /// <summary>Selects free resources for a task: first the requested names, then in the order in which the node lists them.</summary>
+    /// <summary>Selects free resources for a task, taking explicitly requested names first and the rest in advertised order.</summary>
     public List<GenericResource> Choose(
         Resources? capacity,
         IReadOnlyList<(string Kind, Int128 Count)> demands,
@@ -64,7 +65,7 @@ internal sealed class GenericResourceLedger
             List<string> names = Names(capacity, kind);
             if (names.Count == 0)
             {
-                // The filter accepted this number, so it fits into 64 bits: the node cannot list more.
+                // The filter checked this count against the node's capacity, which is a 64-bit value.
                 long value = (long)Int128.Min(count, long.MaxValue);
                 chosen.Add(
                     new GenericResource

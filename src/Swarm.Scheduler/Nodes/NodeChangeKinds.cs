@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The kinds of node changes that affect placement. A pending task is tried again only after a change that can help it.</summary>
+/// <summary>The kinds of node changes that affect placement. A pending task is retried only after a change that could unblock it.</summary>
 [Flags]
 [SuppressMessage("Usage", "CA2217", Justification = "A plugin compiles the value of All into its code, so it must include later kinds.")]
 public enum NodeChangeKinds
@@ -11,13 +11,13 @@ public enum NodeChangeKinds
     /// <summary>No change that affects placement.</summary>
     None = 0,
 
-    /// <summary>The state or the availability.</summary>
+    /// <summary>The node's state or availability.</summary>
     Readiness = 1,
 
-    /// <summary>CPU, memory and generic resources, and their free amounts.</summary>
+    /// <summary>Total or free CPU, memory or generic resources.</summary>
     Capacity = 2,
 
-    /// <summary>The list of plugins, also of plugins for volumes.</summary>
+    /// <summary>The available plugins, including volume plugins.</summary>
     Plugins = 4,
 
     /// <summary>Labels, role, host name, address and platform.</summary>
@@ -26,15 +26,15 @@ public enum NodeChangeKinds
     /// <summary>The host-mode ports in use.</summary>
     HostPorts = 16,
 
-    /// <summary>The number of tasks of a service.</summary>
+    /// <summary>A service's task count on the node.</summary>
     ServiceTasks = 32,
 
     /// <summary>
-    /// The three kinds that change when tasks start and end. A node that was rejected by one of these filters can later be rejected by another
-    /// of them. So a change of one kind counts as a change of all three.
+    /// The three kinds that change as tasks start and stop. A node rejected for one of them can later be rejected for another, so a change
+    /// to one counts as a change to all.
     /// </summary>
     Load = Capacity | HostPorts | ServiceTasks,
 
-    /// <summary>All kinds, also those of later versions: the node is new.</summary>
+    /// <summary>Every kind, including any added in future versions. Reported for a new node.</summary>
     All = int.MaxValue,
 }

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>A node and its free resources. A <see cref="NodeSet"/> keeps it up to date. Not thread-safe.</summary>
+/// <summary>A node and its free resources, maintained by a <see cref="NodeSet"/>. This type is not thread-safe.</summary>
 public sealed class NodeInfo
 {
     private readonly Dictionary<string, int> _activeByService = new(StringComparer.Ordinal);
@@ -27,58 +27,60 @@ public sealed class NodeInfo
         Node = new Node { Id = id };
     }
 
-    /// <summary>Gets the id of the node.</summary>
+    /// <summary>Gets the node ID.</summary>
     public string Id { get; }
 
-    /// <summary>Gets the latest version of the node. Empty if only tasks of the node are known.</summary>
+    /// <summary>Gets the latest version of the node, or an empty placeholder if it is known only through its tasks.</summary>
     public Node Node { get; private set; }
 
     /// <summary>Gets whether the node exists.</summary>
     public bool IsKnown { get; private set; }
 
-    /// <summary>Gets whether the node accepts new tasks: it exists, and it is READY and ACTIVE.</summary>
+    /// <summary>Gets whether the node is READY and ACTIVE, and can therefore accept new tasks.</summary>
     public bool IsReady { get; private set; }
 
     /// <summary>Gets the number of active tasks on the node (<see cref="SwarmObjectExtensions.IsActive"/>).</summary>
-    /// <remarks>On a manager, a running task does not count while its replacement starts.</remarks>
+    /// <remarks>On a manager, a running task is not counted while its replacement is starting.</remarks>
     public int ActiveTasks { get; private set; }
 
-    /// <summary>Gets the free CPU, in billionths of a CPU. Negative if tasks reserve more than the node has.</summary>
+    /// <summary>Gets the free CPU in billionths of a core, which is negative if the node is overcommitted.</summary>
     public long FreeNanoCpus { get; private set; }
 
-    /// <summary>Gets the free memory, in bytes. Negative if tasks reserve more than the node has.</summary>
+    /// <summary>Gets the free memory in bytes, which is negative if the node is overcommitted.</summary>
     public long FreeMemoryBytes { get; private set; }
 
     internal FailureList? Failures { get; set; }
 
-    /// <summary>The networks of the tasks on all nodes.</summary>
+    /// <summary>Gets the cluster-wide task counts for each network.</summary>
     internal NetworkTaskCounts Networks { get; }
 
-    /// <summary>The volumes of the cluster.</summary>
+    /// <summary>Gets the cluster volumes.</summary>
     internal VolumeSet Volumes { get; }
 
-    /// <summary>The nodes with which this node can share networks. It stays the same while a node is unknown, because its tasks remain.</summary>
+    /// <summary>
+    /// Gets the kinds of nodes this node can share networks with. Retained after the node is removed, because its tasks are still counted.
+    /// </summary>
     internal NetworkReach Reach { get; private set; }
 
     /// <summary>Whether the node has reported a problem, for example a full disk.</summary>
     internal bool HasProblem { get; private set; }
 
-    /// <summary>Gets whether the container engine of the node has a full disk.</summary>
+    /// <summary>Gets whether the node's container engine is out of disk space.</summary>
     internal bool IsEngineFull { get; private set; }
 
     /// <summary>Whether the node has reported its resources, platform and drivers.</summary>
     internal bool IsDescribed { get; private set; }
 
-    /// <summary>The sets of constraints that the node meets. Each set is one bit. See <see cref="ConstrainedOrders"/>.</summary>
+    /// <summary>Gets or sets a bitmask of the constraint sets that the node matches. See <see cref="ConstrainedOrders"/>.</summary>
     internal uint ConstraintSets { get; set; }
 
-    /// <summary>The ids of the tasks with local volumes that have not ended, in no order.</summary>
+    /// <summary>Gets the IDs of unfinished tasks that use local volumes, in no particular order.</summary>
     internal IEnumerable<string> TasksWithVolumes => _tasksWithVolumes?.Keys ?? Enumerable.Empty<string>();
 
-    /// <summary>The pending reason for tasks that the node's reservation excludes. Null if the node is not reserved.</summary>
+    /// <summary>Gets the pending reason for tasks that the node's reservation excludes, or null if the node is not reserved.</summary>
     internal string? ReservedReason { get; private set; }
 
-    /// <summary>The pending tasks for which the node keeps room that lower priorities must not take.</summary>
+    /// <summary>Gets or sets the pending tasks for which capacity on this node is withheld from lower-priority tasks.</summary>
     internal List<ClusterTask>? AwaitedBy { get; set; }
 
     internal int HeldTasks { get; private set; }
@@ -86,36 +88,38 @@ public sealed class NodeInfo
     /// <summary>The last group for which <see cref="CandidateOrder"/> returned this node.</summary>
     internal long LastGroup { get; set; }
 
-    /// <summary>The number of active tasks of each service.</summary>
+    /// <summary>Gets the active task count for each service.</summary>
     internal IReadOnlyDictionary<string, int> ActiveTasksByService => _activeByService;
 
-    /// <summary>Gets a label that an operator gave to the node, for example with <c>swarmctl node update --label</c>.</summary>
+    /// <summary>Gets a node label set by an operator, for example with <c>swarmctl node update --label</c>.</summary>
     /// <param name="name">The name of the label.</param>
-    /// <returns>The value. Null if the node does not have the label.</returns>
+    /// <returns>The value, or null if the label is not set.</returns>
     public string? GetLabel(string name) =>
         Node.Spec?.Annotations is { } annotations && annotations.Labels.TryGetValue(name, out string? value) ? value : null;
 
-    /// <summary>Gets the number of active tasks of one service on the node. They count as for <see cref="ActiveTasks"/>.</summary>
-    /// <param name="serviceId">The id of the service.</param>
+    /// <summary>Gets a service's active task count on the node, using the same rules as <see cref="ActiveTasks"/>.</summary>
+    /// <param name="serviceId">The service ID.</param>
     /// <returns>The number of tasks.</returns>
     public int ActiveTasksOf(string serviceId) => _activeByService.GetValueOrDefault(serviceId);
 
-    /// <summary>Gets whether a host port is in use. A task uses its ports until it has stopped.</summary>
+    /// <summary>Gets whether a host port is in use. A task holds its ports until it has stopped.</summary>
     /// <param name="port">The port on the host.</param>
     /// <returns>True if a task on the node uses the port.</returns>
     public bool IsHostPortTaken(PortConfig.Types.Protocol protocol, uint port) => _hostPorts.ContainsKey((protocol, port));
 
     /// <summary>Gets the free amount of a generic resource.</summary>
     /// <param name="kind">The kind, for example "gpu".</param>
-    /// <returns>The amount. Negative if tasks use more than the node has.</returns>
+    /// <returns>The amount, which is negative if the node is overcommitted.</returns>
     public long FreeGenericResource(string kind) => Clamp(_generic.Free(Node.Description?.Resources, kind));
 
-    /// <summary>Gets whether a task has reserved a named thing of the node. The reservation ends with the work of the task.</summary>
+    /// <summary>Gets whether a named resource on the node is reserved. A task holds its reservations until it has stopped.</summary>
     /// <param name="kind">The kind, for example "gpu".</param>
-    /// <returns>True if a task uses it.</returns>
+    /// <returns>True if a task holds the resource.</returns>
     public bool IsReserved(string kind, string name) => _generic.IsReserved(kind, name);
 
-    /// <summary>Gets the number of tasks of one service that still run, but are not in <see cref="ActiveTasksOf"/> because they end soon.</summary>
+    /// <summary>
+    /// Gets how many of a service's running tasks are excluded from <see cref="ActiveTasksOf"/> because they are about to stop.
+    /// </summary>
     internal int EndingTasksOf(string serviceId) => _endingByService?.GetValueOrDefault(serviceId) ?? 0;
 
     internal IReadOnlyList<GenericResource> ChooseGenericResources(ClusterTask task) =>
@@ -123,7 +127,7 @@ public sealed class NodeInfo
             ? _generic.Choose(Node.Description?.Resources, demands, TaskDemands.Named(task))
             : [];
 
-    /// <summary>Creates a view for one plugin call, whose <see cref="Node"/> is not the stored instance.</summary>
+    /// <summary>Creates a view for one plugin call, with a copy of <see cref="Node"/> to protect the stored instance.</summary>
     internal NodeInfo Isolate()
     {
         var view = (NodeInfo)MemberwiseClone();
@@ -158,7 +162,7 @@ public sealed class NodeInfo
         IsReady = false;
     }
 
-    /// <summary>Adds the resources of a task (sign 1) or removes them (sign -1).</summary>
+    /// <summary>Reserves (sign 1) or releases (sign -1) a task's resources.</summary>
     internal void Book(ClusterTask task, int sign)
     {
         if (TaskDemands.HasLocalVolumes(task))
@@ -182,7 +186,7 @@ public sealed class NodeInfo
         }
     }
 
-    /// <summary>Adds an active task to the counters (sign 1) or removes it (sign -1).</summary>
+    /// <summary>Increments (sign 1) or decrements (sign -1) the active task counts.</summary>
     internal void CountActive(string serviceId, int sign)
     {
         ActiveTasks += sign;
@@ -192,7 +196,7 @@ public sealed class NodeInfo
         }
     }
 
-    /// <summary>Adds a task that ends soon to the counters (sign 1) or removes it (sign -1).</summary>
+    /// <summary>Increments (sign 1) or decrements (sign -1) the count of tasks that are about to stop.</summary>
     internal void CountEnding(string serviceId, int sign) => Tally.Add(_endingByService ??= new(StringComparer.Ordinal), serviceId, sign);
 
     private void CountFree()
@@ -212,7 +216,7 @@ public sealed class NodeInfo
     }
 }
 
-/// <summary>Keeps a sum for each key. A key whose sum is zero is removed.</summary>
+/// <summary>Maintains per-key totals, removing keys that reach zero.</summary>
 internal static class Tally
 {
     public static void Add<TKey, TSum>(Dictionary<TKey, TSum> sums, TKey key, TSum amount)

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Nodes in the common order: by number of active tasks, then by id.</summary>
-/// <remarks>
-/// The order is divided into short sorted lists. So a node that moves shifts only a few others, also in a cluster with many nodes.
-/// </remarks>
+/// <summary>Keeps nodes in load order: by active task count, then by ID.</summary>
+/// <remarks>Nodes are stored in short sorted segments, so moving one shifts only a few others, even in a large cluster.</remarks>
 internal sealed class NodeOrder
 {
     private const int MaxPart = 512;
@@ -16,7 +14,7 @@ internal sealed class NodeOrder
 
     public int Count { get; private set; }
 
-    /// <summary>Increases with each change. A place is valid until the version changes.</summary>
+    /// <summary>Gets a counter that increments on every change. Positions are valid only until it changes.</summary>
     public long Version { get; private set; }
 
     public IEnumerable<NodeInfo> Nodes => _parts.SelectMany(static p => p);
@@ -62,7 +60,7 @@ internal sealed class NodeOrder
         return ReferenceEquals(At(ref place), node);
     }
 
-    /// <summary>Gets the place of the first node that is not before a position in the order.</summary>
+    /// <summary>Gets the position of the first node that sorts at or after the given key.</summary>
     public (int Part, int Index) PlaceOf(int activeTasks, string id)
     {
         int part = 0;
@@ -99,8 +97,8 @@ internal sealed class NodeOrder
         return (part, index);
     }
 
-    /// <summary>Gets the node at a place. Null at the end of the order.</summary>
-    /// <param name="place">The place. If it is at the end of a part, it moves to the next part.</param>
+    /// <summary>Gets the node at a position, or null if past the end.</summary>
+    /// <param name="place">The position, which is advanced to the next segment if it is at the end of one.</param>
     public NodeInfo? At(ref (int Part, int Index) place)
     {
         while (place.Index >= _parts[place.Part].Count)
@@ -116,7 +114,7 @@ internal sealed class NodeOrder
         return _parts[place.Part][place.Index];
     }
 
-    /// <summary>Gets the last node before a position in the order. Null if there is none.</summary>
+    /// <summary>Gets the last node that sorts before the given key, or null if there is none.</summary>
     public NodeInfo? Before(int activeTasks, string id)
     {
         (int part, int index) = PlaceOf(activeTasks, id);
@@ -132,7 +130,7 @@ internal sealed class NodeOrder
         node.ActiveTasks < activeTasks || (node.ActiveTasks == activeTasks && string.CompareOrdinal(node.Id, id) < 0);
 }
 
-/// <summary>Reads a <see cref="NodeOrder"/> from the start, also while nodes move to other places in the order.</summary>
+/// <summary>Iterates over a <see cref="NodeOrder"/>, tolerating reordering between calls.</summary>
 internal sealed class NodeCursor(NodeOrder order)
 {
     private (int Part, int Index) _next;
@@ -140,12 +138,12 @@ internal sealed class NodeCursor(NodeOrder order)
     private int _activeTasks = -1;
     private string _id = "";
 
-    /// <summary>Gets the next node. Null at the end.</summary>
+    /// <summary>Gets the next node, or null at the end.</summary>
     public NodeInfo? Next()
     {
         if (_version != order.Version)
         {
-            // Placed tasks moved some nodes. Continue after the position of the last node.
+            // Placements have reordered the nodes. Resume after the last returned sort key.
             _version = order.Version;
             _next = order.PlaceOf(_activeTasks, _id);
             if (order.At(ref _next) is { } same && same.ActiveTasks == _activeTasks && same.Id == _id)

@@ -9,9 +9,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>All nodes and the resources that their tasks use. Deterministic. Not thread-safe.</summary>
+/// <summary>Tracks all nodes and the resources their tasks use. This type is deterministic and is not thread-safe.</summary>
 /// <remarks>
-/// Report each change of a node, a task or a cluster volume. The order of the objects does not matter. Repeated changes have no effect.
+/// Call the update methods whenever a node, task or cluster volume changes. Objects can be reported in any order, and updates are
+/// idempotent.
 /// </remarks>
 public sealed class NodeSet
 {
@@ -24,8 +25,8 @@ public sealed class NodeSet
     private Dictionary<NodeInfo, HashSet<Placed>>? _tasksByNode;
 
     /// <summary>Creates an empty set.</summary>
-    /// <param name="options">The options. Null means the defaults.</param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public NodeSet(PlacementOptions? options = null)
     {
         Options = options ?? new PlacementOptions();
@@ -37,7 +38,7 @@ public sealed class NodeSet
     /// <summary>Gets the number of nodes.</summary>
     public int Count => Ready.Count + Unready.Count;
 
-    /// <summary>Gets the nodes. Nodes that accept new tasks are first. Then the order is by number of active tasks and by id.</summary>
+    /// <summary>Gets the nodes, ordered by readiness (ready first), then active task count, then ID.</summary>
     public IEnumerable<NodeInfo> Nodes => Ready.Nodes.Concat(Unready.Nodes);
 
     internal PlacementOptions Options { get; }
@@ -46,33 +47,33 @@ public sealed class NodeSet
 
     internal NodeOrder Unready { get; } = new();
 
-    /// <summary>Lists of the <see cref="Ready"/> nodes that meet constraints.</summary>
+    /// <summary>Gets the cached subsets of <see cref="Ready"/> that match recently used constraints.</summary>
     internal ConstrainedOrders Constrained { get; }
 
     internal FailureMemory Failures { get; }
 
-    /// <summary>The networks of all tasks that use resources of a node.</summary>
+    /// <summary>Gets the per-network counts of tasks that hold node resources.</summary>
     internal NetworkTaskCounts Networks { get; } = new();
 
-    /// <summary>The volumes of the cluster, and all tasks that use them.</summary>
+    /// <summary>Gets the cluster volumes and the tasks that use them.</summary>
     internal VolumeSet Volumes { get; } = new();
 
-    /// <summary>The nodes that have reported a problem, ordered by id.</summary>
+    /// <summary>Gets the nodes that have reported a problem, ordered by ID.</summary>
     internal SortedDictionary<string, NodeInfo> WithProblem { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Finds a node.</summary>
-    /// <param name="nodeId">The id of the node.</param>
+    /// <param name="nodeId">The node ID.</param>
     /// <returns>False if the node does not exist.</returns>
     public bool TryGetNode(string nodeId, [NotNullWhen(true)] out NodeInfo? node) => _nodes.TryGetValue(nodeId, out node) && node.IsKnown;
 
-    /// <summary>Gets whether a task uses resources of a node.</summary>
-    /// <param name="taskId">The id of the task.</param>
-    /// <returns>True from the assignment of the task until its work has ended.</returns>
+    /// <summary>Gets whether a task is holding resources on a node.</summary>
+    /// <param name="taskId">The task ID.</param>
+    /// <returns>True from when the task is assigned until it has stopped.</returns>
     public bool ContainsTask(string taskId) => _tasks.ContainsKey(taskId);
 
     /// <summary>Adds or updates a node.</summary>
     /// <param name="node">The new version of the node.</param>
-    /// <returns>The kinds of changes. <see cref="NodeChangeKinds.All"/> for a new node.</returns>
+    /// <returns>What changed, or <see cref="NodeChangeKinds.All"/> for a new node.</returns>
     public NodeChange AddOrUpdateNode(Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -117,8 +118,8 @@ public sealed class NodeSet
             };
     }
 
-    /// <summary>Removes a node. The set keeps the data of its tasks until they end, because the node can return.</summary>
-    /// <param name="nodeId">The id of the node.</param>
+    /// <summary>Removes a node. Its tasks are still tracked until they stop, in case the node returns.</summary>
+    /// <param name="nodeId">The node ID.</param>
     /// <returns>False if the node does not exist.</returns>
     public bool RemoveNode(string nodeId)
     {
@@ -142,13 +143,13 @@ public sealed class NodeSet
 
     /// <summary>Adds or updates a task.</summary>
     /// <remarks>
-    /// A task uses resources from ASSIGNED until its work has ended.
-    /// <see cref="SwarmObjectExtensions.IsActive"/> decides whether it counts as active.
-    /// If the task failed on a known node, the set remembers this failure for some time, also after the task is removed.
+    /// A task holds resources from ASSIGNED until it has stopped, and counts as active according to
+    /// <see cref="SwarmObjectExtensions.IsActive"/>. A failure on a known node is remembered for the failure window, even after the task is
+    /// removed.
     /// </remarks>
     /// <param name="task">The new version of the task.</param>
-    /// <param name="now">The current time. It is also the time of a failure that has no time.</param>
-    /// <returns>The resources that became free.</returns>
+    /// <param name="now">The current time, also used for failures that have no timestamp.</param>
+    /// <returns>A change describing any resources that were freed.</returns>
     public NodeChange AddOrUpdateTask(ClusterTask task, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(task);
@@ -187,8 +188,8 @@ public sealed class NodeSet
     }
 
     /// <summary>Removes a task and releases its resources.</summary>
-    /// <param name="taskId">The id of the task.</param>
-    /// <returns>The resources that became free.</returns>
+    /// <param name="taskId">The task ID.</param>
+    /// <returns>A change describing any resources that were freed.</returns>
     public NodeChange RemoveTask(string taskId)
     {
         if (!_tasks.Remove(taskId, out Placed? placed))
@@ -221,13 +222,14 @@ public sealed class NodeSet
     }
 
     /// <summary>Removes a cluster volume.</summary>
-    /// <param name="volumeId">The id of the volume.</param>
+    /// <param name="volumeId">The volume ID.</param>
     public void RemoveVolume(string volumeId) => Volumes.Remove(volumeId);
 
     /// <summary>
-    /// Sets whether a task will end soon. Such a task does not count for spreading, but still for all limits. Ignores an unknown task.
+    /// Sets whether a task is about to stop. Such a task is ignored for spreading but still counts toward limits. Does nothing for an
+    /// unknown task.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void SetEnding(string taskId, bool isEnding)
     {
@@ -239,15 +241,15 @@ public sealed class NodeSet
         }
     }
 
-    /// <summary>Gets whether a task will end soon. See <see cref="SetEnding"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether a task is about to stop. See <see cref="SetEnding"/>.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsEnding(string taskId) => _tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding;
 
-    /// <summary>Gets the ready nodes with active tasks of a service.</summary>
+    /// <summary>Gets the ready nodes that have active tasks for a service.</summary>
     internal ServiceNodes NodesOf(string serviceId) => _services.NodesOf(serviceId);
 
-    /// <summary>Gets a number for a group of tasks that is placed now. See <see cref="NodeInfo.LastGroup"/>.</summary>
+    /// <summary>Allocates a sequence number for the task group being placed. See <see cref="NodeInfo.LastGroup"/>.</summary>
     internal long NextGroupNumber() => ++_groups;
 
     internal IEnumerable<ClusterTask> GetTasksWithVolumes(NodeInfo node) => node.TasksWithVolumes.Select(id => _tasks[id].Task);
@@ -272,7 +274,8 @@ public sealed class NodeSet
 
     private void AddFailure(ClusterTask task, DateTimeOffset now)
     {
-        // One restart of a program ends all tasks inside it. If the node were avoided now, all work could gather on one other node.
+        // Ignore failures caused by a host restart, which kills all in-process tasks. Avoiding the node for that could pile all the work
+        // onto another.
         if (
             !TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
@@ -284,7 +287,7 @@ public sealed class NodeSet
             return;
         }
 
-        // Prefer the manager's time, because the clock of the agent can be wrong.
+        // Prefer the manager's timestamp, because the agent's clock may be wrong.
         Timestamp? stamp = task.Status.AppliedAt ?? task.Status.Timestamp;
         DateTimeOffset at = stamp.ToTime() ?? now;
         Failures.Add(node, version, task.Id, at < now ? at : now, now);
@@ -306,7 +309,7 @@ public sealed class NodeSet
             && held.ServiceId == task.ServiceId;
     }
 
-    // A task that must stop keeps its resources until its work has ended.
+    // A task that is shutting down keeps its resources until it has actually stopped.
     private NodeChange SetActive(Placed placed, bool isActive)
     {
         CountTask(placed, -1);
@@ -347,7 +350,7 @@ public sealed class NodeSet
         }
     }
 
-    // This is rare: a node described itself for the first time, or started with other settings.
+    // A full scan is fine here: this runs only when a node first reports its description or restarts with different settings.
     private void MoveNetworks(NodeInfo node, NetworkReach from)
     {
         foreach (Placed placed in _tasks.Values.Where(p => p.Node == node))

@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Finds the ready nodes with active tasks of a service.</summary>
+/// <summary>Indexes ready nodes by the services that have active tasks on them.</summary>
 internal sealed class ServiceIndex
 {
     private static readonly ServiceNodes None = new();
 
     private readonly Dictionary<string, ServiceNodes> _services = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the nodes of a service. The collection changes with the nodes. Do not change it.</summary>
+    /// <summary>Gets a live view of a service's nodes. Do not modify it.</summary>
     public ServiceNodes NodesOf(string serviceId) => _services.GetValueOrDefault(serviceId, None);
 
-    /// <summary>Changes the number of tasks of a service on a ready node.</summary>
+    /// <summary>Updates a service's task count on a ready node.</summary>
     public void Move(string serviceId, NodeInfo node, int from, int to)
     {
         if (!_services.TryGetValue(serviceId, out ServiceNodes? nodes))
@@ -27,7 +27,7 @@ internal sealed class ServiceIndex
         }
     }
 
-    /// <summary>Adds or removes all tasks of a node, because it became ready or is no longer ready.</summary>
+    /// <summary>Adds or removes a node's task counts when its readiness changes.</summary>
     public void SetReady(NodeInfo node, bool isReady)
     {
         foreach ((string serviceId, int tasks) in node.ActiveTasksByService)
@@ -37,23 +37,23 @@ internal sealed class ServiceIndex
     }
 }
 
-/// <summary>The ready nodes with active tasks of one service, grouped by the number of these tasks.</summary>
+/// <summary>The ready nodes that have active tasks for one service, bucketed by task count.</summary>
 internal sealed class ServiceNodes
 {
-    // The nodes have few different numbers of tasks, so this list is short.
+    // There are few distinct task counts, so this list stays short.
     private readonly SortedList<int, HashSet<NodeInfo>> _groups = [];
     private HashSet<NodeInfo>? _unused;
 
     /// <summary>The number of nodes.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The highest number of tasks on one node. 0 if there are no nodes.</summary>
+    /// <summary>Gets the highest task count on any node, or 0 if there are no nodes.</summary>
     public int MaxTasks => _groups.Count == 0 ? 0 : _groups.GetKeyAtIndex(_groups.Count - 1);
 
-    /// <summary>Gets the nodes with a number of tasks.</summary>
+    /// <summary>Gets the nodes with exactly the given task count.</summary>
     public IReadOnlyCollection<NodeInfo> With(int tasks) => _groups.TryGetValue(tasks, out HashSet<NodeInfo>? nodes) ? nodes : [];
 
-    /// <summary>Gets the next higher number of tasks that a node has. 0 if there is none.</summary>
+    /// <summary>Gets the next higher task count on any node, or 0 if there is none.</summary>
     public int NextAfter(int tasks)
     {
         for (int i = 0; i < _groups.Count; i++)
@@ -67,7 +67,7 @@ internal sealed class ServiceNodes
         return 0;
     }
 
-    /// <summary>Changes the number of tasks on a node. A node with 0 tasks is not in this collection.</summary>
+    /// <summary>Updates a node's task count, removing the node if it reaches 0.</summary>
     public void Move(NodeInfo node, int from, int to)
     {
         if (from > 0 && _groups.TryGetValue(from, out HashSet<NodeInfo>? old) && old.Remove(node))

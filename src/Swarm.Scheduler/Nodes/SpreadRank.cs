@@ -2,10 +2,10 @@
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// The rank of a node for one group of tasks. Lower values are better, in this order: reported problem, recent failures (0 below the
-/// threshold), active tasks of the service, all active tasks, id. The id makes the order unique.
+/// A node's rank for one task group; lower is better. Ranks are compared by reported problems, recent failures (0 below the threshold), the
+/// service's active tasks, total active tasks and finally node ID as a tiebreaker.
 /// </summary>
-/// <remarks>The strategy "binpack" ignores the tasks of the service, and uses the negative number of all tasks.</remarks>
+/// <remarks>The binpack strategy ignores the service's task count and negates the total.</remarks>
 internal readonly record struct SpreadRank(bool HasProblem, int Failures, int ServiceTasks, int ActiveTasks, string NodeId)
     : IComparable<SpreadRank>
 {
@@ -17,7 +17,7 @@ internal readonly record struct SpreadRank(bool HasProblem, int Failures, int Se
         return order != 0 ? order : string.CompareOrdinal(NodeId, other.NodeId);
     }
 
-    /// <summary>Compares only the problems and the failures.</summary>
+    /// <summary>Compares only reported problems and recent failures.</summary>
     public int CompareHealth(SpreadRank other)
     {
         int order = HasProblem.CompareTo(other.HasProblem);

@@ -8,7 +8,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Reads the requirements of a task from its messages.</summary>
+/// <summary>Extracts scheduling requirements from a task.</summary>
 internal static class TaskDemands
 {
     /// <summary>Gets the reserved CPU, in billionths of a CPU. Negative values count as 0.</summary>
@@ -18,7 +18,7 @@ internal static class TaskDemands
     public static long MemoryBytes(ClusterTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.MemoryBytes ?? 0);
 
     /// <summary>
-    /// Gets the reserved generic resources. Each kind is listed once, in the requested order. Sums cannot overflow 128 bits.
+    /// Gets the total reserved amount of each generic resource kind, in request order. Totals are 128-bit to avoid overflow.
     /// </summary>
     public static IReadOnlyList<(string Kind, Int128 Count)> Generic(ClusterTask task)
     {
@@ -30,7 +30,7 @@ internal static class TaskDemands
         var demands = new List<(string Kind, Int128 Count)>(requested.Count);
         foreach (GenericResource resource in requested)
         {
-            // A name is one unit of its kind.
+            // A named resource counts as one unit of its kind.
             DiscreteGenericResource? demand = resource.NamedResourceSpec is { } named
                 ? new() { Kind = named.Kind, Value = 1 }
                 : resource.DiscreteResourceSpec;
@@ -53,15 +53,15 @@ internal static class TaskDemands
         return demands;
     }
 
-    /// <summary>Gets the generic resources that the task reserves by their names.</summary>
+    /// <summary>Gets the generic resources that the task reserves by name.</summary>
     public static IEnumerable<NamedGenericResource> Named(ClusterTask task) =>
         task.Spec?.Resources?.Reservations?.Generic is { Count: > 0 } requested
             ? requested.Select(static r => r.NamedResourceSpec).OfType<NamedGenericResource>()
             : [];
 
     /// <summary>
-    /// Gets the host ports that the task needs. They are in the allocated endpoint, or in the endpoint spec before allocation. Port 0 is
-    /// not included: the node selects a free port for it.
+    /// Gets the task's host ports from its allocated endpoint, or from the endpoint spec before allocation. Port 0 is excluded, because the
+    /// node picks a free port for it.
     /// </summary>
     public static IEnumerable<(PortConfig.Types.Protocol Protocol, uint Port)> HostPorts(ClusterTask task)
     {
@@ -80,11 +80,11 @@ internal static class TaskDemands
         }
     }
 
-    /// <summary>Gets whether the task writes to volumes on the disk of its node. Then its slot decides about its node.</summary>
+    /// <summary>Gets whether the task uses node-local volumes, in which case its placement depends on its slot.</summary>
     public static bool HasLocalVolumes(ClusterTask task) =>
         LocalVolumes.GetSources(task.Spec).Count > 0 || LocalVolumes.GetReadSources(task.Spec).Count > 0;
 
-    /// <summary>Gets the service version of a task. Null if the task has no service.</summary>
+    /// <summary>Gets a task's service version, or null if it has none.</summary>
     public static ServiceVersion? VersionOf(ClusterTask task) =>
         task.ServiceId.Length > 0 && task.SpecVersion is { } version ? new ServiceVersion(task.ServiceId, version.Index) : null;
 
@@ -124,5 +124,5 @@ internal static class TaskDemands
     private static bool Same(object? left, object? right) => ReferenceEquals(left, right) || Equals(left, right);
 }
 
-/// <summary>A version of a service. All its tasks have the same requirements.</summary>
+/// <summary>Identifies a service version. All tasks of one version have the same requirements.</summary>
 internal readonly record struct ServiceVersion(string ServiceId, ulong Version);

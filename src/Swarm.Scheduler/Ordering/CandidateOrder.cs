@@ -2,8 +2,8 @@
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// Returns the ready nodes one by one, in the order of the group's strategy. Each node is returned once. The caller can place tasks on the
-/// returned nodes before it requests the next node.
+/// Lazily enumerates the ready nodes in the order that the group's strategy prefers. Each node is yielded once, even if the caller places
+/// tasks on yielded nodes during enumeration.
 /// </summary>
 internal static class CandidateOrder
 {
@@ -24,10 +24,10 @@ internal static class CandidateOrder
             yield return node;
         }
 
-        // Placed tasks can increase the numbers of tasks, but not for nodes that were not returned yet. So the old maximum is the end.
+        // Placement raises the counts only of nodes already yielded, so it is safe to stop at the original maximum.
         for (int tasks = serviceNodes.NextAfter(0); tasks > 0 && tasks <= max; tasks = serviceNodes.NextAfter(tasks))
         {
-            // If there are few nodes, sorting them is faster than a search in the common order.
+            // Sorting a small bucket is faster than scanning the full load order.
             IReadOnlyCollection<NodeInfo> nodes = serviceNodes.With(tasks);
             bool areFew = (long)nodes.Count * nodes.Count < order.Count;
             foreach (NodeInfo node in areFew ? Sort(group, order, nodes) : Find(group, order, tasks, nodes.Count))
@@ -37,7 +37,7 @@ internal static class CandidateOrder
         }
     }
 
-    /// <summary>Finds the nodes with a number of tasks of the service, in the common order.</summary>
+    /// <summary>Finds, in load order, the nodes that have exactly the given number of the service's tasks.</summary>
     private static IEnumerable<NodeInfo> Find(GroupContext group, NodeOrder order, int tasks, int maxNodes)
     {
         var cursor = new NodeCursor(order);

@@ -3,7 +3,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The data that stays the same while the tasks of one group are placed, and the rejected nodes.</summary>
+/// <summary>Holds the fixed inputs and accumulated rejections while one task group is being placed.</summary>
 internal sealed class GroupContext
 {
     private readonly PluginSet _plugins;
@@ -35,15 +35,15 @@ internal sealed class GroupContext
 
     public NodeSet Nodes { get; }
 
-    /// <summary>Whether the service has the strategy "binpack" instead of "spread".</summary>
+    /// <summary>Gets whether the service uses the binpack strategy rather than spread.</summary>
     public bool IsBinPacked { get; }
 
-    /// <summary>The ready nodes with tasks of the service.</summary>
+    /// <summary>Gets the ready nodes that already have tasks for the service.</summary>
     public ServiceNodes ServiceNodes => Nodes.NodesOf(_serviceId);
 
     /// <summary>
-    /// Selects the ready nodes in the common order. If there is a list for the constraints, only the nodes that meet them. Then
-    /// <see cref="Explain"/> adds the rejections of the others.
+    /// Returns the ready nodes in load order, narrowed to those that meet the constraints if a cached list exists. <see cref="Explain"/>
+    /// accounts for the nodes left out.
     /// </summary>
     public NodeOrder SelectOrder()
     {
@@ -56,9 +56,9 @@ internal sealed class GroupContext
         return _constrained ?? Nodes.Ready;
     }
 
-    /// <summary>Creates the candidates from nodes that are already in the order of the strategy.</summary>
-    /// <param name="nodes">The nodes, best first.</param>
-    /// <param name="others">More nodes, in any order.</param>
+    /// <summary>Builds the candidate ranking from presorted and unsorted nodes.</summary>
+    /// <param name="nodes">Nodes already sorted by the strategy, best first.</param>
+    /// <param name="others">Additional nodes, in any order.</param>
     public ICandidates Rank(IEnumerable<NodeInfo> nodes, IEnumerable<NodeInfo> others)
     {
         var candidates = new NodeCandidates(this, nodes);
@@ -70,7 +70,7 @@ internal sealed class GroupContext
         return _scores.Length > 0 ? new ScoredCandidates(this, candidates) : candidates;
     }
 
-    /// <summary>Marks a node as returned by <see cref="CandidateOrder"/>. Returns false if it has the mark already.</summary>
+    /// <summary>Marks a node as visited by <see cref="CandidateOrder"/>. Returns false if it was already marked.</summary>
     public bool TryMark(NodeInfo node)
     {
         bool isNew = node.LastGroup != _number;
@@ -78,13 +78,13 @@ internal sealed class GroupContext
         return isNew;
     }
 
-    /// <summary>Whether there can be avoided nodes.</summary>
+    /// <summary>Gets whether any node might need to be avoided.</summary>
     public bool CanAvoidNodes => Nodes.WithProblem.Count > 0 || Nodes.Failures.HasFailed(_version) || _crashedHost is not null;
 
-    /// <summary>Whether a node gets tasks only if no other node can: it reported a problem, or the service often failed on it.</summary>
+    /// <summary>Determines whether a node is a last resort, because it reported a problem or the service keeps failing there.</summary>
     public bool IsAvoided(NodeInfo node) => node.HasProblem || FailuresOf(node) > 0;
 
-    /// <summary>Gets the avoided nodes of an order, best first.</summary>
+    /// <summary>Gets the avoided nodes in the given list, best first.</summary>
     public IEnumerable<NodeInfo> GetAvoided(NodeOrder order) =>
         (_crashedHost is null ? Nodes.Failures.NodesOf(_version) : order.Nodes)
             .Where(static n => !n.HasProblem)
@@ -99,7 +99,7 @@ internal sealed class GroupContext
             ? new SpreadRank(node.HasProblem, FailuresOf(node), 0, -node.ActiveTasks, node.Id)
             : new SpreadRank(node.HasProblem, FailuresOf(node), ServiceTasksOf(node), node.ActiveTasks, node.Id);
 
-    /// <summary>Gets the total of all scores of a node.</summary>
+    /// <summary>Gets the weighted sum of a node's scores.</summary>
     public int ScoreOf(NodeInfo node)
     {
         int total = 0;
@@ -111,7 +111,7 @@ internal sealed class GroupContext
         return total;
     }
 
-    /// <summary>Checks a node with the filters. Rejections are counted, so do not check a rejected node again.</summary>
+    /// <summary>Runs the filters against a node. Each rejection is counted, so do not recheck a rejected node.</summary>
     public bool Accepts(NodeInfo node)
     {
         if (_plugins.Filter(_context, node, out int filter) is not { } reason)
@@ -124,8 +124,8 @@ internal sealed class GroupContext
     }
 
     /// <summary>
-    /// Checks a node again that was accepted for an earlier task of the group. Only networks and volumes can change through tasks on other nodes:
-    /// the first task of a network decides which nodes can have the next tasks, and a volume can be limited to one node.
+    /// Rechecks a node that was accepted earlier in this group. Placements on other nodes can affect only networks, where the first task
+    /// restricts which nodes can follow, and volumes, which may be limited to one node.
     /// </summary>
     public bool StillAccepts(NodeInfo node) =>
         (_context.Requirements.Networks.Length == 0 && _context.Requirements.Volumes.Length == 0) || Accepts(node);

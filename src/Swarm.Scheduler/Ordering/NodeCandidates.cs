@@ -2,8 +2,8 @@
 namespace Swarm.Scheduler;
 
 /// <summary>Finds the best node by rank.</summary>
-/// <param name="group">The group of tasks.</param>
-/// <param name="nodes">Nodes that got no task of this group yet, best first.</param>
+/// <param name="group">The task group.</param>
+/// <param name="nodes">The nodes that have not yet received a task from this group, best first.</param>
 internal sealed class NodeCandidates(GroupContext group, IEnumerable<NodeInfo> nodes) : ICandidates
 {
     private readonly IEnumerator<NodeInfo> _nodes = nodes.GetEnumerator();
@@ -25,7 +25,7 @@ internal sealed class NodeCandidates(GroupContext group, IEnumerable<NodeInfo> n
 
     public void Return(NodeInfo node, bool hasNewTask) => Add(node);
 
-    /// <summary>Adds a node that has its own place in the ranking.</summary>
+    /// <summary>Adds a node from outside the presorted sequence, at its current rank.</summary>
     public void Add(NodeInfo node) => _returned.Enqueue(node, group.RankOf(node));
 
     private NodeInfo? TakeFirst()
@@ -42,13 +42,15 @@ internal sealed class NodeCandidates(GroupContext group, IEnumerable<NodeInfo> n
     }
 }
 
-/// <summary>Finds the best node for each task of a group while the group is placed.</summary>
+/// <summary>Supplies the best node for each successive task in a group.</summary>
 internal interface ICandidates
 {
-    /// <summary>Takes the best node that all filters accept. Null if there is none. Then all rejections are counted.</summary>
+    /// <summary>
+    /// Takes the best node that passes all filters. Returns null if there is none, at which point all rejections have been counted.
+    /// </summary>
     NodeInfo? Take();
 
-    /// <summary>Returns the node that was taken last, because it can get more tasks of the group.</summary>
-    /// <param name="hasNewTask">Whether the node received a task. Otherwise its free resources did not change.</param>
+    /// <summary>Puts back the most recently taken node, so that it can receive more of the group's tasks.</summary>
+    /// <param name="hasNewTask">Whether a task was placed on the node, changing its free resources.</param>
     void Return(NodeInfo node, bool hasNewTask);
 }

@@ -5,10 +5,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Spreads tasks over the values of labels first. The strategy decides between the nodes with the same values.</summary>
+/// <summary>Spreads tasks across label values, then applies the strategy among nodes that share the same values.</summary>
 /// <remarks>
-/// At each level, the branch with the fewest tasks of the service gets the next task, if it has a suitable node. If several branches have
-/// the same number, the first label value in ordinal order is selected.
+/// At each level, the next task goes to the branch that has a suitable node and the fewest of the service's tasks. Ties are broken by label
+/// value, in ordinal order.
 /// </remarks>
 internal sealed class PreferenceTree : ICandidates
 {
@@ -29,17 +29,17 @@ internal sealed class PreferenceTree : ICandidates
                 branch = branch.Child(label.Of(node.Node) ?? "");
             }
 
-            // Tasks on nodes that do not accept new tasks count too, unless they must leave their node.
+            // Count tasks on unready nodes too, unless they are being evicted.
             branch.Tasks += tasks;
             if (node.IsReady)
             {
-                // The nodes are in the common order. For nodes without tasks of the service, this is already the order of the strategy.
+                // Nodes arrive in load order, which already matches the spread order for those with none of the service's tasks.
                 (group.IsBinPacked || tasks > 0 || group.IsAvoided(node) ? branch.OtherNodes : branch.SortedNodes).Add(node);
             }
         }
     }
 
-    /// <summary>Gets the labels in the preferences of a task. Other kinds of preferences are ignored.</summary>
+    /// <summary>Gets the labels named in a task's spread preferences. Other preferences are ignored.</summary>
     public static IReadOnlyList<NodeAttribute> LabelsOf(ClusterTask task)
     {
         if (task.Spec?.Placement?.Preferences is not { Count: > 0 } preferences)
@@ -101,7 +101,7 @@ internal sealed class PreferenceTree : ICandidates
         private readonly SortedDictionary<string, Branch> _children = new(StringComparer.Ordinal);
         private readonly Dictionary<string, Branch> _index = new(StringComparer.Ordinal);
 
-        /// <summary>The ready nodes that are already in the order of the strategy. Only a branch without children has nodes.</summary>
+        /// <summary>Gets the ready nodes that are already in strategy order. Only leaf branches hold nodes.</summary>
         public List<NodeInfo> SortedNodes { get; } = [];
 
         public List<NodeInfo> OtherNodes { get; } = [];

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Finds the node with the highest score among the first candidates.</summary>
+/// <summary>Picks the highest-scoring node from the top-ranked candidates.</summary>
 /// <remarks>
-/// The other candidates keep their scores until the next task, because a score depends only on the task and the node. So most tasks need
-/// only one new score.
+/// A score depends only on the task and the node, so the remaining candidates' scores are reused for the next task. Most tasks need only
+/// one new score.
 /// </remarks>
 internal sealed class ScoredCandidates : ICandidates
 {
@@ -45,10 +45,7 @@ internal sealed class ScoredCandidates : ICandidates
     public void Return(NodeInfo node, bool hasNewTask) => _candidates.Return(node, hasNewTask);
 }
 
-/// <summary>
-/// The rank of a node that has a score. The highest score is first, but nodes with problems or recent failures are always last. If the
-/// scores are equal, the rank decides.
-/// </summary>
+/// <summary>Orders nodes by descending score, breaking ties by rank. Nodes with problems or recent failures always sort last.</summary>
 internal readonly record struct ScoredRank(SpreadRank Rank, int Score) : IComparable<ScoredRank>
 {
     public int CompareTo(ScoredRank other)

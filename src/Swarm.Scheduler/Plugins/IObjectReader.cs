@@ -6,20 +6,20 @@ namespace Swarm.Scheduler;
 /// <summary>Reads the stored objects that placement plugins need, for example services and volumes.</summary>
 public interface IObjectReader
 {
-    /// <summary>Gets the object with an id.</summary>
-    /// <typeparam name="T">The kind of object.</typeparam>
+    /// <summary>Gets an object by ID.</summary>
+    /// <typeparam name="T">The object type.</typeparam>
     /// <returns>The object, or null if it does not exist.</returns>
     T? Get<T>(string id)
         where T : class, IStoreObject;
 
-    /// <summary>Gets the object with a name.</summary>
-    /// <typeparam name="T">The kind of object. Tasks have no names.</typeparam>
-    /// <param name="name">The name, in any case.</param>
+    /// <summary>Gets an object by name.</summary>
+    /// <typeparam name="T">The object type. Tasks cannot be looked up by name.</typeparam>
+    /// <param name="name">The case-insensitive name.</param>
     /// <returns>The object, or null if it does not exist.</returns>
     T? GetByName<T>(string name)
         where T : class, IStoreObject;
 
-    /// <summary>Gets all services. The scheduler finds the writer of a volume among them.</summary>
-    /// <returns>The services. By default, there are none.</returns>
+    /// <summary>Gets all services. The scheduler uses this to find the service that writes to a volume.</summary>
+    /// <returns>The services. The default implementation returns none.</returns>
     IEnumerable<Api.Objects.Service> GetServices() => [];
 }

@@ -3,21 +3,20 @@ using Swarm.Api;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Selects resources of a node that a task uses alone, such as a GPU, a port or a licence.</summary>
+/// <summary>Reserves node resources for a task's exclusive use, such as a GPU, port or license.</summary>
 /// <remarks>
-/// The reservations become part of the placement: they are stored in the task (<c>assigned_generic_resources</c>) together with its node.
-/// A reservation ends when the work of the task has ended. Containers receive their reservations as environment variables:
-/// <c>DOCKER_RESOURCE_KIND=NAME</c>.
+/// Reservations are stored in the task (<c>assigned_generic_resources</c>) along with its node assignment, and are released when it stops.
+/// Containers receive them as <c>DOCKER_RESOURCE_KIND=NAME</c> environment variables.
 /// </remarks>
 public interface IReservePlugin : IPlacementPlugin
 {
-    /// <summary>Selects the reservations of a task that gets a node.</summary>
+    /// <summary>Selects the resources to reserve for a task on its chosen node.</summary>
     /// <remarks>
-    /// Read the existing reservations with <see cref="NodeInfo.IsReserved"/>. If a node can have too little for a task, the plugin must also
-    /// implement <see cref="IFilterPlugin"/> and reject such a node.
+    /// Use <see cref="NodeInfo.IsReserved"/> to check existing reservations. If a node can run out of the resource, also implement
+    /// <see cref="IFilterPlugin"/> to reject it.
     /// </remarks>
-    /// <param name="context">The task.</param>
-    /// <param name="node">The node of the task.</param>
-    /// <returns>The reservations. <see cref="PlacementReservation"/> creates them. Empty if the task needs none.</returns>
+    /// <param name="context">The context for the task being placed.</param>
+    /// <param name="node">The node selected for the task.</param>
+    /// <returns>The reservations, created with <see cref="PlacementReservation"/>, or an empty list if none are needed.</returns>
     IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node);
 }

@@ -3,32 +3,27 @@ using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Prefers some of the nodes that can run a task.</summary>
+/// <summary>Ranks the nodes that can run a task.</summary>
 /// <remarks>
-/// <para>
-/// The scheduler multiplies each score by the weight of its plugin and adds the results. The node with the highest total gets the task. The
-/// strategy of the service, spread or bin packing, is one of the plugins. It also decides between nodes
-/// with the same total.
-/// </para>
-/// <para>
-/// For each task, only the first <see cref="PlacementOptions.MaxScoredNodes"/> suitable nodes in the order of the strategy are compared.
-/// </para>
+/// <para>The task goes to the node with the highest weighted sum of scores. The service's strategy, spread or binpack, contributes one of
+/// the scores and also breaks ties.</para>
+/// <para>Only the first <see cref="PlacementOptions.MaxScoredNodes"/> suitable nodes, in strategy order, are scored for each task.</para>
 /// </remarks>
 public interface IScorePlugin : IPlacementPlugin
 {
-    /// <summary>The score of the best node.</summary>
+    /// <summary>The highest possible score.</summary>
     const int MaxScore = 100;
 
-    /// <summary>The maximum of <see cref="Weight"/>.</summary>
+    /// <summary>The maximum value of <see cref="Weight"/>.</summary>
     const int MaxWeight = 1_000;
 
-    /// <summary>Gets the factor for the scores of this plugin.</summary>
-    /// <value>1 to 1,000; default 1.</value>
+    /// <summary>Gets the multiplier applied to this plugin's scores.</summary>
+    /// <value>A value from 1 to 1,000. The default is 1.</value>
     int Weight => 1;
 
-    /// <summary>Rates a node for a task. The result must depend only on the task, the node and the objects of the context.</summary>
-    /// <param name="context">The task.</param>
-    /// <param name="node">A node that all filters accept, and its free resources.</param>
-    /// <returns>0 for the worst node to 100 for the best node. Any other value is treated like an exception.</returns>
+    /// <summary>Scores a node for a task. The result must depend only on the task, the node and objects read from the context.</summary>
+    /// <param name="context">The context for the task being placed.</param>
+    /// <param name="node">A node that passed all filters, and its free resources.</param>
+    /// <returns>A score from 0 (worst) to 100 (best). Any other value is treated as a plugin error.</returns>
     int Score(PlacementContext context, NodeInfo node);
 }

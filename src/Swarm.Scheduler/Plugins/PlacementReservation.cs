@@ -3,12 +3,12 @@ using Swarm.Api;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Creates reservations for <see cref="IReservePlugin"/>. Thread-safe.</summary>
+/// <summary>Creates reservations for <see cref="IReservePlugin"/>. This type is thread-safe.</summary>
 public static class PlacementReservation
 {
-    /// <summary>Creates a reservation of one thing that has a name.</summary>
+    /// <summary>Creates a reservation for a single named resource.</summary>
     /// <param name="kind">The kind, for example "gpu".</param>
-    /// <param name="name">The name. It identifies the thing among all things of this kind on the node.</param>
+    /// <param name="name">The resource name, unique among resources of this kind on the node.</param>
     /// <returns>The reservation.</returns>
     /// <exception cref="ArgumentException">The kind or the name is empty.</exception>
     public static GenericResource Named(string kind, string name)
@@ -21,11 +21,11 @@ public static class PlacementReservation
         };
     }
 
-    /// <summary>Creates a reservation of a number of equal things.</summary>
+    /// <summary>Creates a reservation for a quantity of interchangeable resources.</summary>
     /// <param name="kind">The kind, for example "ssd".</param>
-    /// <param name="count">The number, at least 1.</param>
+    /// <param name="count">The quantity, which must be at least 1.</param>
     /// <returns>The reservation.</returns>
-    /// <exception cref="ArgumentException">The kind is empty, or the number is less than 1.</exception>
+    /// <exception cref="ArgumentException">The kind is empty, or the count is less than 1.</exception>
     public static GenericResource Counted(string kind, long count)
     {
         ArgumentException.ThrowIfNullOrEmpty(kind);

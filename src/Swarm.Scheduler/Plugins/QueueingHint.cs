@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Selects changes that can help a task that an <see cref="IFilterPlugin"/> rejected. Immutable.</summary>
+/// <summary>Identifies changes that could unblock a task rejected by an <see cref="IFilterPlugin"/>. This type is immutable.</summary>
 public sealed class QueueingHint
 {
     private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? _canHelp;
@@ -16,24 +16,25 @@ public sealed class QueueingHint
         _canHelp = canHelp;
     }
 
-    /// <summary>The hints of a plugin that has no hints of its own.</summary>
+    /// <summary>Gets the default hints for plugins that declare none.</summary>
     internal static IReadOnlyList<QueueingHint> AllNodeChanges { get; } = [ForNodes(NodeChangeKinds.All)];
 
-    /// <summary>The kinds of node changes. None if the hint is about other objects.</summary>
+    /// <summary>Gets the node changes to watch, or None for an object hint.</summary>
     internal NodeChangeKinds NodeChanges { get; }
 
-    /// <summary>The type of the objects. Null if the hint is about nodes.</summary>
+    /// <summary>Gets the object type to watch, or null for a node hint.</summary>
     internal Type? Objects { get; }
 
-    /// <summary>Selects changes of nodes and their free resources. The task is tried again if a changed node is now suitable.</summary>
-    /// <param name="changes">The kinds of changes.</param>
+    /// <summary>
+    /// Creates a hint for changes to nodes and their free resources. The task is retried if a changed node is now suitable.
+    /// </summary>
+    /// <param name="changes">The kinds of changes to watch.</param>
     public static QueueingHint ForNodes(NodeChangeKinds changes) => new(changes, null, null);
 
-    /// <summary>Selects changes of other objects, for example services or volumes. The task is tried again on all nodes.</summary>
-    /// <typeparam name="T">The kind of object.</typeparam>
+    /// <summary>Creates a hint for changes to other objects, such as services or volumes. The task is retried against all nodes.</summary>
+    /// <typeparam name="T">The object type.</typeparam>
     /// <param name="canHelp">
-    /// Gets a waiting task, the object before the change (null for a new object), and the object after the change (null for a removed
-    /// object). Returns true if the task must be tried again.
+    /// Receives a waiting task, the old object (null if created) and the new object (null if removed). Returns true to retry the task.
     /// </param>
     public static QueueingHint For<T>(Func<ClusterTask, T?, T?, bool> canHelp)
         where T : class, IStoreObject
@@ -46,7 +47,7 @@ public sealed class QueueingHint
         );
     }
 
-    /// <summary>Whether a change of an object of the type <see cref="Objects"/> can help a waiting task.</summary>
+    /// <summary>Determines whether a change to an object of type <see cref="Objects"/> could unblock a waiting task.</summary>
     internal bool CanHelp(ClusterTask task, IStoreObject? old, IStoreObject? now, bool isolate = false) =>
         _canHelp?.Invoke(task, old, now, isolate) == true;
 }

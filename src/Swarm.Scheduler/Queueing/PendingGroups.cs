@@ -3,7 +3,9 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The pending tasks, in groups with the same requirements. Each group is due, or it waits for a change that can help.</summary>
+/// <summary>
+/// Groups pending tasks by their requirements. Each group is either due for scheduling or waiting for a change that could unblock it.
+/// </summary>
 internal sealed class PendingGroups
 {
     private readonly Dictionary<string, PendingTask> _tasks = new(StringComparer.Ordinal);
@@ -14,12 +16,12 @@ internal sealed class PendingGroups
     /// <summary>The number of tasks.</summary>
     public int TaskCount => _tasks.Count;
 
-    /// <summary>The group that must be scheduled first. Null if no group is due.</summary>
+    /// <summary>Gets the next group to schedule, or null if none is due.</summary>
     public TaskGroup? FirstDue => _due.Min;
 
     public WaitingGroups Waiting { get; } = new();
 
-    /// <summary>Gets the group of a task. Null if the task is not pending.</summary>
+    /// <summary>Gets a task's group, or null if the task is not pending.</summary>
     public TaskGroup? GroupOf(string taskId) => _tasks.GetValueOrDefault(taskId)?.Group;
 
     /// <summary>Adds or updates a task. A new task makes its group due.</summary>
@@ -52,7 +54,7 @@ internal sealed class PendingGroups
             return;
         }
 
-        // An older task changes the place of its group.
+        // Requeue the group, because an older task changes its sort key.
         RemoveFromQueues(group);
         group.Add(pending);
         SetDue(group);
@@ -88,8 +90,8 @@ internal sealed class PendingGroups
         _due.Add(group);
     }
 
-    /// <summary>Lets a group wait, because no node was suitable.</summary>
-    /// <param name="isExplained">False if the group still has an old explanation.</param>
+    /// <summary>Moves a group that has no suitable node to the waiting set.</summary>
+    /// <param name="isExplained">False if the group's pending reason is stale.</param>
     public void SetWaiting(TaskGroup group, bool isExplained = true)
     {
         RemoveFromQueues(group);

@@ -6,33 +6,34 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler;
 
 /// <summary>Pending tasks with the same requirements: the tasks of one service version, or a single task.</summary>
-/// <param name="number">The number of the group. It increases with each new group.</param>
+/// <param name="number">A sequence number that increases with each new group.</param>
 internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<TaskGroup>
 {
     private readonly long _number = number;
     private readonly int _priority = PlacementLabels.GetPriority(first);
     private readonly SortedSet<PendingTask> _tasks = [];
 
-    // Tasks whose status can have an old reason. So a run that stopped continues without checking all tasks again.
+    // Tasks whose reported reason may be stale. Lets an interrupted run resume without rechecking every task.
     private readonly Queue<PendingTask> _toReport = new();
 
     public GroupKey Key { get; } = GroupKey.Of(first);
 
-    /// <summary>The preassigned node of a task. Otherwise empty.</summary>
+    /// <summary>Gets the preassigned node ID, or an empty string if there is none.</summary>
     public string NodeId { get; } = first.NodeId;
 
-    /// <summary>Whether the next run schedules this group. Otherwise it waits for a change that can help.</summary>
+    /// <summary>Gets or sets whether the group will be scheduled in the next run, as opposed to waiting for a change.</summary>
     public bool IsDue { get; set; }
 
-    /// <summary>The reason why the tasks are pending. Null before the first run.</summary>
+    /// <summary>Gets the reason the tasks are pending, or null before the first run.</summary>
     public PlacementFailure? Failure { get; private set; }
 
     /// <summary>
-    /// Whether a node has changed since <see cref="Failure"/>, but is still not suitable. Then any plugin can be the reason.
+    /// Gets or sets whether <see cref="Failure"/> is stale because a node changed without becoming suitable. If so, any plugin could be
+    /// blocking the group.
     /// </summary>
     public bool HasOldFailure { get; set; }
 
-    /// <summary>The number of node changes at the time of the explanation in <see cref="Failure"/>.</summary>
+    /// <summary>Gets or sets the value of the node change counter when <see cref="Failure"/> was computed.</summary>
     public long ExplainedAt { get; set; }
 
     public (LinkedListNode<TaskGroup>? ByChange, LinkedListNode<TaskGroup>? ByExplanation) Places { get; set; }
@@ -46,14 +47,12 @@ internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<Ta
 
     public bool IsEmpty => _tasks.Count == 0;
 
-    /// <summary>The task with the lowest slot. It represents all tasks of the group. Null if the group is empty.</summary>
+    /// <summary>Gets the task with the lowest slot, which represents the whole group, or null if the group is empty.</summary>
     public ClusterTask? First => _tasks.Min?.Task;
 
     public IEnumerable<PendingTask> Tasks => _tasks;
 
-    /// <summary>
-    /// Orders the groups in which a run schedules them: the highest priority first, then tasks with a preassigned node, then the oldest.
-    /// </summary>
+    /// <summary>Compares groups in scheduling order: highest priority first, then preassigned tasks, then oldest.</summary>
     public int CompareTo(TaskGroup? other)
     {
         if (other is null)
@@ -67,7 +66,9 @@ internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<Ta
         return order != 0 ? order : _number.CompareTo(other._number);
     }
 
-    /// <summary>Adds a task. The group must not be in an ordered collection if the task is older than the group.</summary>
+    /// <summary>
+    /// Adds a task. A task older than the group changes its sort key, so first remove the group from any sorted collection.
+    /// </summary>
     public void Add(PendingTask task)
     {
         _tasks.Add(task);
@@ -98,10 +99,10 @@ internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<Ta
         HasOldFailure = false;
     }
 
-    /// <summary>Whether a plugin can be a reason why the group waits.</summary>
+    /// <summary>Determines whether a plugin might be blocking the group.</summary>
     public bool CanBeRejectedBy(string plugin) => HasOldFailure || Failure?.IsCausedBy(plugin) == true;
 
-    /// <summary>Gets a task whose status does not have the current reason yet. Null if there is none.</summary>
+    /// <summary>Gets the next task whose status lacks the current reason, or null if there is none.</summary>
     public PendingTask? NextToReport()
     {
         while (_toReport.TryPeek(out PendingTask? task))
@@ -119,8 +120,8 @@ internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<Ta
 }
 
 /// <summary>Identifies a group of pending tasks.</summary>
-/// <param name="Version">The service version of the tasks. The default value for a group with a single task.</param>
-/// <param name="TaskId">The id of the single task. Otherwise empty.</param>
+/// <param name="Version">The tasks' service version, or the default value for a single-task group.</param>
+/// <param name="TaskId">The task ID for a single-task group; otherwise, empty.</param>
 internal readonly record struct GroupKey(ServiceVersion Version, string TaskId)
 {
     /// <summary>Gets the group to which a task belongs.</summary>
@@ -133,20 +134,20 @@ internal readonly record struct GroupKey(ServiceVersion Version, string TaskId)
             : new GroupKey(default, task.Id);
 }
 
-/// <summary>A task that waits for a node, or for the confirmation that it can run on its preassigned node.</summary>
+/// <summary>A task waiting for a node or for its preassigned node to be confirmed.</summary>
 internal sealed class PendingTask(ClusterTask task, TaskGroup group) : IComparable<PendingTask>
 {
     public ClusterTask Task { get; set; } = task;
 
     public TaskGroup Group { get; } = group;
 
-    /// <summary>The last reported reason. The same reason is not reported twice.</summary>
+    /// <summary>Gets or sets the last reported reason, used to suppress duplicate reports.</summary>
     public string ReportedReason { get; set; } = task.Status?.Err ?? "";
 
-    /// <summary>Whether the task no longer waits.</summary>
+    /// <summary>Gets or sets whether the task has left the queue.</summary>
     public bool IsRemoved { get; set; }
 
-    /// <summary>Orders the tasks of a group by slot, then by id.</summary>
+    /// <summary>Orders a group's tasks by slot, then by ID.</summary>
     public int CompareTo(PendingTask? other)
     {
         if (other is null)
@@ -162,6 +163,6 @@ internal sealed class PendingTask(ClusterTask task, TaskGroup group) : IComparab
         return string.CompareOrdinal(Task.Id, other.Task.Id);
     }
 
-    /// <summary>Gets the creation time of a task. Tasks without a time are the oldest.</summary>
+    /// <summary>Gets a task's creation time. Tasks without one sort as the oldest.</summary>
     public static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue;
 }

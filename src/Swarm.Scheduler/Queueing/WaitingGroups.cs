@@ -2,36 +2,36 @@
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// The groups for which no node was suitable. Finds the groups that a change can help, and the groups with an old explanation.
+/// The groups that have no suitable node, indexed by the changes that could unblock them and by the age of their pending reason.
 /// </summary>
 internal sealed class WaitingGroups
 {
-    // Few different values occur. So a change is compared with a few lists, not with all groups.
+    // There are few distinct keys, so a change is matched against a handful of lists instead of every group.
     private readonly SortedDictionary<NodeChangeKinds, LinkedList<TaskGroup>> _byRemedies = [];
     private readonly Dictionary<string, LinkedList<TaskGroup>> _byNode = new(StringComparer.Ordinal);
     private readonly LinkedList<TaskGroup> _byExplanation = new();
     private long _nodeChanges;
 
-    /// <summary>The number of groups that wait for any node.</summary>
+    /// <summary>Gets the number of waiting groups that have no preassigned node.</summary>
     public int Count => _byExplanation.Count;
 
-    /// <summary>The groups that wait for any node, by the kinds of node changes that can help them.</summary>
+    /// <summary>Gets the groups with no preassigned node, keyed by the node changes that could unblock them.</summary>
     public IEnumerable<KeyValuePair<NodeChangeKinds, LinkedList<TaskGroup>>> ByRemedies => _byRemedies;
 
-    /// <summary>All groups, in the order of their explanations, and then the groups with a preassigned node.</summary>
+    /// <summary>Gets all groups, oldest pending reason first, with preassigned groups last.</summary>
     public IEnumerable<TaskGroup> All => _byExplanation.Concat(_byNode.Values.SelectMany(static g => g));
 
     /// <summary>
-    /// The group with the oldest explanation, if nodes changed after it. Null if all explanations are up to date. Groups with a preassigned
-    /// node are not included: they are due after each change of their node.
+    /// Gets the group with the oldest stale pending reason, or null if all are current. Preassigned groups are excluded, because they are
+    /// retried whenever their node changes.
     /// </summary>
     public TaskGroup? Outdated => _byExplanation.First?.Value is { } oldest && oldest.ExplainedAt < _nodeChanges ? oldest : null;
 
-    /// <summary>Gets the groups that wait for their preassigned node.</summary>
+    /// <summary>Gets the waiting groups that are preassigned to a node.</summary>
     public IReadOnlyCollection<TaskGroup> WaitingFor(string nodeId) =>
         _byNode.TryGetValue(nodeId, out LinkedList<TaskGroup>? groups) ? groups : (IReadOnlyCollection<TaskGroup>)[];
 
-    /// <summary>Reports that a node changed or was removed. Then all explanations are outdated.</summary>
+    /// <summary>Marks all pending reasons as stale after a node is changed or removed.</summary>
     public void NodeChanged() => _nodeChanges++;
 
     public void Add(TaskGroup group, bool isExplained)
@@ -50,7 +50,7 @@ internal sealed class WaitingGroups
         );
     }
 
-    /// <summary>Removes a group. Does nothing if the group is not here.</summary>
+    /// <summary>Removes a group, if present.</summary>
     public void Remove(TaskGroup group)
     {
         if (group.Places.ByChange is { List: { } groups } place)

@@ -7,15 +7,17 @@ public readonly record struct FailureCount
     /// <summary>Gets the name of the plugin that rejected the nodes.</summary>
     public required string Plugin { get; init; }
 
-    /// <summary>Gets the reason, for programs. <see cref="PlacementReason.Other"/> for plugins of the application.</summary>
+    /// <summary>Gets the machine-readable reason, which is <see cref="PlacementReason.Other"/> for custom plugins.</summary>
     public PlacementReason Reason { get; init; }
 
     /// <summary>Gets the number of nodes, at least 1.</summary>
     public int Nodes { get; init; }
 
-    /// <summary>Gets the reason and the number, as a text for people.</summary>
+    /// <summary>Gets a human-readable message with the reason and node count.</summary>
     public required string Text { get; init; }
 
-    /// <summary>Gets the reason of one of these nodes, without their number. Null if no filter has rejected the nodes.</summary>
+    /// <summary>
+    /// Gets the reason as it applies to a single node, without the count, or null if the rejection did not come from a filter.
+    /// </summary>
     public string? NodeText { get; init; }
 }

@@ -7,37 +7,35 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Reads and writes the reason why a task is pending, as a label for programs. Thread-safe.</summary>
+/// <summary>Reads and writes the machine-readable label that explains why a task is pending. This type is thread-safe.</summary>
 /// <remarks>
-/// The label exists only while the task is pending. The status of the task has the same reason as a text for people. The API of SwarmKit
-/// has no field for the reason, but managers that do not know the label keep it.
+/// The label is present only while the task is pending, and the task status carries a human-readable equivalent. A label is used because
+/// the SwarmKit API has no field for the reason, and managers preserve labels they do not recognize.
 /// </remarks>
 public static class PendingReason
 {
-    /// <summary>
-    /// The name of the label. Its value is one or several reasons with commas, the most frequent first: <c>REASON=NODES</c>.
-    /// </summary>
+    /// <summary>The label name. Its value is a comma-separated list of <c>REASON=NODES</c> pairs, most frequent first.</summary>
     public const string Label = "swarm.ext.v1.waiting";
 
-    /// <summary>The value if the cluster has no nodes.</summary>
+    /// <summary>The label value when the cluster has no nodes.</summary>
     public const string NoNodes = "no-nodes";
 
-    /// <summary>The value if the task waits for networks.</summary>
+    /// <summary>The label value when the task is waiting for networks.</summary>
     public const string Networks = "networks";
 
-    /// <summary>The subject of a task whose local volume no longer exists on its node.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The <c>SubjectOf</c> value for a task whose local volume no longer exists on its node.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string DeletedVolume = "deleted-volume";
 
-    /// <summary>The label that says for what a pending task waits: the id of a network, or <see cref="DeletedVolume"/>.</summary>
+    /// <summary>The label that identifies what a pending task is waiting for: a network ID or <see cref="DeletedVolume"/>.</summary>
     internal const string SubjectLabel = "swarm.ext.v1.waiting-for";
 
     /// <summary>Sets the reason why a task is pending.</summary>
-    /// <param name="reason">The value of the label. An empty value removes the label.</param>
-    /// <param name="subject">The result of <see cref="SubjectOf"/>.</param>
+    /// <param name="reason">The label value, or an empty string to remove the label.</param>
+    /// <param name="subject">What the task is waiting for. See <see cref="SubjectOf"/>.</param>
     /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ClusterTask With(ClusterTask task, string reason, string subject = "")
     {
@@ -66,15 +64,17 @@ public static class PendingReason
     }
 
     /// <summary>Gets the reason why a task is pending.</summary>
-    /// <returns>The value of the label. Empty if the task is not pending.</returns>
+    /// <returns>The label value, or an empty string if the task is not pending.</returns>
     public static string Of(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Annotations?.Labels.TryGetValue(Label, out string? reason) == true ? reason : "";
     }
 
-    /// <summary>Gets for what a pending task waits: the id of a network, or <see cref="DeletedVolume"/>. Empty for other reasons.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets what a pending task is waiting for: a network ID, <see cref="DeletedVolume"/>, or an empty string for other reasons.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string SubjectOf(ClusterTask task)
     {
@@ -82,8 +82,10 @@ public static class PendingReason
         return task.Annotations?.Labels.TryGetValue(SubjectLabel, out string? subject) == true ? subject : "";
     }
 
-    /// <summary>Gets the main reason why a task is pending, without the number of nodes.</summary>
-    /// <returns>The reason that most nodes have, for example <c>insufficient-resources</c>. Empty if the task is not pending.</returns>
+    /// <summary>Gets the primary reason a task is pending, without the node count.</summary>
+    /// <returns>
+    /// The reason that applies to the most nodes, such as <c>insufficient-resources</c>, or an empty string if the task is not pending.
+    /// </returns>
     public static string MainOf(ClusterTask task)
     {
         string reasons = Of(task);
@@ -91,15 +93,15 @@ public static class PendingReason
         return end < 0 ? reasons : reasons[..end];
     }
 
-    /// <summary>Gets whether a task is pending for a reason, on at least one node.</summary>
-    /// <param name="reason">The reason. Not <see cref="PlacementReason.Other"/>.</param>
-    /// <returns>False if the task is not pending, or has only other reasons.</returns>
+    /// <summary>Determines whether at least one node was rejected for the given reason.</summary>
+    /// <param name="reason">Any reason except <see cref="PlacementReason.Other"/>.</param>
+    /// <returns>True if the task is pending and the reason applies.</returns>
     public static bool Has(ClusterTask task, PlacementReason reason) =>
         Of(task).Split(',').Any(part => part.StartsWith($"{ToLabelValue(reason)}=", StringComparison.Ordinal));
 
-    /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
-    /// <returns>The value. Null for a plugin of the application: then the label contains the name of the plugin.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Converts a reason to its label form, such as <c>insufficient-resources</c>, without a node count.</summary>
+    /// <returns>The value, or null for a custom plugin, whose name is used in the label instead.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string? ToLabelValue(PlacementReason reason) =>
         reason switch

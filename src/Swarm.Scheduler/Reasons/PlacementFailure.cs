@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Swarm.Scheduler;
 
 /// <summary>
-/// The reasons why no node is suitable for a task. Each node counts once, for the first plugin that rejected it. Immutable.
+/// Explains why no node is suitable for a task. Each node is counted once, under the first plugin that rejected it. This type is immutable.
 /// </summary>
 public sealed class PlacementFailure
 {
@@ -30,16 +30,16 @@ public sealed class PlacementFailure
                 );
     }
 
-    /// <summary>Gets the reasons. The reason with the most nodes is first. Empty if the cluster has no nodes.</summary>
+    /// <summary>Gets the reasons in descending order of node count. The list is empty if the cluster has no nodes.</summary>
     public IReadOnlyList<FailureCount> Counts { get; }
 
-    /// <summary>Gets all reasons in one line, for <c>status.err</c> of the task.</summary>
+    /// <summary>Gets a one-line summary of the reasons, for the task's <c>status.err</c>.</summary>
     public string Text { get; }
 
-    /// <summary>Gets all reasons for programs, as the value of <see cref="PendingReason.Label"/>.</summary>
+    /// <summary>Gets the machine-readable reasons, for use as the <see cref="PendingReason.Label"/> value.</summary>
     public string Code { get; }
 
-    /// <summary>Gets the kinds of node changes that can help the task. A new node can always help.</summary>
+    /// <summary>Gets the kinds of node changes that could unblock the task. A new node always qualifies.</summary>
     public NodeChangeKinds Remedies { get; }
 
     /// <summary>The value of <see cref="PendingReason.SubjectLabel"/>. Usually empty.</summary>

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>The reasons why a node cannot run a task, for programs.</summary>
+/// <summary>Specifies why a node cannot run a task.</summary>
 public enum PlacementReason
 {
-    /// <summary>A plugin of the application rejected the node.</summary>
+    /// <summary>A custom plugin rejected the node.</summary>
     Other,
 
-    /// <summary>The node is not ready or does not accept new tasks.</summary>
+    /// <summary>The node is not ready or is not accepting new tasks.</summary>
     NodeNotReady,
 
     /// <summary>The node does not have enough free CPU, memory or generic resources.</summary>
@@ -19,25 +19,27 @@ public enum PlacementReason
     /// <summary>The node does not meet a placement constraint.</summary>
     ConstraintNotMet,
 
-    /// <summary>The task cannot run on the operating system or CPU of the node.</summary>
+    /// <summary>The task does not support the node's operating system or architecture.</summary>
     UnsupportedPlatform,
 
-    /// <summary>Another task on the node uses a host port that the task needs.</summary>
+    /// <summary>A required host port is in use by another task on the node.</summary>
     HostPortInUse,
 
-    /// <summary>The node already has the maximum number of tasks of the service.</summary>
+    /// <summary>The node has reached the service's per-node replica limit.</summary>
     MaxReplicasReached,
 
-    /// <summary>The node cannot reach the other tasks of a network.</summary>
+    /// <summary>The node cannot reach the other tasks on a required network.</summary>
     NetworkNotReachable,
 
-    /// <summary>A cluster volume of the task is in use, or is not available on the node.</summary>
+    /// <summary>A required cluster volume is in use or unavailable on the node.</summary>
     VolumeNotAvailable,
 
-    /// <summary>The node has not reported its resources, platform and drivers yet, because its container engine does not respond.</summary>
+    /// <summary>
+    /// The node has not yet reported its resources, platform and drivers, because it is starting or its container engine is not responding.
+    /// </summary>
     NodeNotDescribed,
 
-    /// <summary>The task stays with its local volume, and the node with this volume cannot run it.</summary>
+    /// <summary>The task is pinned to the node that holds its local volume, and that node cannot run it.</summary>
     DataNotAvailable,
 
     /// <summary>A custom plugin threw an exception. See <see cref="PlacementOptions.OnPluginError"/>.</summary>

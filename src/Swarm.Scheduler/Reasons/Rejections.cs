@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler;
 
-/// <summary>Counts the rejected nodes for each filter and each reason.</summary>
+/// <summary>Counts rejected nodes by filter and reason.</summary>
 internal sealed class Rejections
 {
-    // All reasons are stored in each pending task, so their number is limited.
+    // Capped because the reasons are stored in every pending task.
     private const int MaxReasonsPerFilter = 4;
     private const string OtherReasons = "other reasons";
 
     private readonly List<(int Filter, string Reason, int Nodes)> _counts = [];
 
-    /// <summary>The counts. The highest number is first. Equal numbers have the order of the filters.</summary>
+    /// <summary>Gets the counts in descending order, with ties in filter order.</summary>
     public IEnumerable<(int Filter, string Reason, int Nodes)> Counts =>
         _counts.OrderByDescending(static c => c.Nodes).ThenBy(static c => c.Filter);
 
-    /// <summary>Describes a number of nodes. Example: "no licence on 3 nodes".</summary>
+    /// <summary>Appends a node count to a reason, as in "no license on 3 nodes".</summary>
     public static string Describe(string reason, int nodes) => nodes == 1 ? reason + " on 1 node" : $"{reason} on {nodes} nodes";
 
     /// <summary>Adds rejected nodes.</summary>

@@ -4,8 +4,8 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler.Internal;
 
-/// <summary>The move of a running task to another node. Immutable.</summary>
-/// <param name="Task">The task. Its node stops it after the new task runs.</param>
-/// <param name="ToNodeId">The id of the node for the new task.</param>
+/// <summary>An immutable plan to move a running task to another node.</summary>
+/// <param name="Task">The task to move, which is stopped once its replacement is running.</param>
+/// <param name="ToNodeId">The destination node ID.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record PlannedMove(ClusterTask Task, string ToNodeId);

@@ -8,15 +8,15 @@ using Swarm.Core.Internal;
 namespace Swarm.Scheduler.Internal;
 
 /// <summary>
-/// Finds running tasks that would be better on another node, for example after a node was added. Deterministic. Not thread-safe.
+/// Plans task moves that balance the cluster, for example after a node is added. This type is deterministic and is not thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>The placement rules of the scheduler select each new node. So a planned move meets the same conditions as a new task.</para>
-/// <para>First, the tasks of each service are distributed evenly: over the values of its placement preferences, then over the nodes. Then
-/// the total numbers of tasks are made equal. A move counts as better only if the larger number becomes smaller. So a second plan after all
-/// moves is empty, and no task moves back. The newest tasks move first, because they have done the least work.</para>
+/// <para>Destinations are chosen by the scheduler's placement rules, so a moved task meets the same conditions as a new one.</para>
+/// <para>The planner first spreads each service evenly across its placement preference values and then across nodes, and finally evens out
+/// the total task counts. A move must reduce the larger of the two counts, so tasks never move back and replanning afterward yields no
+/// moves. The newest tasks move first, because they have done the least work.</para>
 /// </remarks>
-/// <param name="placer">The placer. Its nodes must contain all tasks. Afterwards they contain the moved tasks on their new nodes.</param>
+/// <param name="placer">The placer, whose node set must contain all tasks. Planning updates that set to reflect the moves.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RebalancePlanner(TaskPlacer placer)
 {
@@ -26,8 +26,8 @@ public sealed class RebalancePlanner(TaskPlacer placer)
     /// <summary>Plans moves.</summary>
     /// <param name="tasks">The running tasks that may move, with the current specs of their services.</param>
     /// <param name="maxMoves">The maximum number of moves.</param>
-    /// <param name="now">The current time. It decides which failures are recent.</param>
-    /// <returns>The moves, in the order in which they must be made: a move can need the resources that an earlier move releases.</returns>
+    /// <param name="now">The current time, used to determine which failures are recent.</param>
+    /// <returns>The moves, which must be made in order, because one may need resources that an earlier one releases.</returns>
     public IReadOnlyList<PlannedMove> Plan(IEnumerable<ClusterTask> tasks, int maxMoves, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(tasks);
@@ -47,8 +47,8 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         return [.. _moves];
     }
 
-    // Tries each node once, those with the most tasks of the service first. A move improves the balance, so it cannot help a node that was
-    // already tried.
+    // Starts with the nodes that have the most of the service's tasks. A node with no useful move is not revisited, since later moves only
+    // improve the balance.
     private void BalanceService(MovableService service, int maxMoves, DateTimeOffset now)
     {
         var tried = new HashSet<string>(StringComparer.Ordinal);
@@ -106,13 +106,13 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         return services.Exists(service => TryMove(service, from, isServiceOnly: false, now));
     }
 
-    // Moves the newest task of a service from a node, if the scheduler would select a better node for it now.
+    // Moves the service's newest task off a node if the scheduler would now pick a better one.
     private bool TryMove(MovableService service, NodeInfo from, bool isServiceOnly, DateTimeOffset now)
     {
         ClusterTask task = service.Peek(from.Id);
         placer.Nodes.RemoveTask(task.Id);
 
-        // The old task uses its cluster volumes until the new task runs.
+        // The old task holds its cluster volumes until its replacement is running.
         ClusterTask old = task.WithId("old");
         placer.Nodes.Volumes.Book(old, 1);
         PlacementDecision decision = placer.PlaceWithoutData(WithoutNode(task), now);
@@ -134,7 +134,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         return false;
     }
 
-    // The nodes already have the numbers of tasks after the move.
+    // The nodes' task counts already reflect the move.
     private bool IsBetter(MovableService service, NodeInfo from, NodeInfo to, bool isServiceOnly)
     {
         for (int depth = 1; depth <= service.Labels.Count; depth++)
@@ -152,7 +152,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         return nodes != 0 ? nodes > 0 : !isServiceOnly && Compare(from.ActiveTasks, to.ActiveTasks) > 0;
     }
 
-    // Compares two numbers of tasks after a move: 1 if the larger number became smaller, 0 if both were only exchanged.
+    // Compares task counts after a move: 1 if the larger count shrank, 0 if the two merely swapped, -1 if it grew.
     private static int Compare(int from, int to)
     {
         if (to <= from)
@@ -163,7 +163,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         return to == from + 1 ? 0 : -1;
     }
 
-    // Counts the tasks of the service on all nodes that have the same values of the first labels.
+    // Counts the service's tasks on all nodes that match this one on the first "depth" labels.
     private int CountTasks(MovableService service, NodeInfo like, int depth) =>
         placer.Nodes.Nodes.Where(n => HaveSameLabels(service, n, like, depth)).Sum(n => n.ActiveTasksOf(service.Id));
 
@@ -176,12 +176,12 @@ public sealed class RebalancePlanner(TaskPlacer placer)
     private NodeInfo? Find(string nodeId) => placer.Nodes.TryGetNode(nodeId, out NodeInfo? node) && node.IsReady ? node : null;
 }
 
-/// <summary>The tasks of one service that may move, by node. Only one of them can move at a time, because they are all equal.</summary>
+/// <summary>A service's movable tasks, grouped by node. They are interchangeable, so only one is considered at a time.</summary>
 internal sealed class MovableService
 {
     private readonly Dictionary<string, Stack<ClusterTask>> _byNode = new(StringComparer.Ordinal);
 
-    /// <summary>Sorts the tasks of a service. There must be at least one.</summary>
+    /// <summary>Groups a service's tasks by node and age. Requires at least one task.</summary>
     public MovableService(IEnumerable<ClusterTask> tasks)
     {
         foreach (ClusterTask task in tasks.OrderBy(CreatedAt).ThenBy(static t => t.Id, StringComparer.Ordinal))
@@ -200,7 +200,7 @@ internal sealed class MovableService
 
     public string Id { get; } = "";
 
-    /// <summary>The labels over whose values the tasks are spread first.</summary>
+    /// <summary>Gets the labels from the service's spread preferences.</summary>
     public IReadOnlyList<NodeAttribute> Labels { get; } = [];
 
     /// <summary>The nodes with tasks that may move.</summary>
@@ -215,7 +215,7 @@ internal sealed class MovableService
     /// <summary>Gets the newest task on a node.</summary>
     public ClusterTask Peek(string nodeId) => _byNode[nodeId].Peek();
 
-    /// <summary>Removes the newest task on a node, because it moves. It does not move again.</summary>
+    /// <summary>Removes the newest task on a node, so that it is not moved again.</summary>
     public void Take(string nodeId)
     {
         Stack<ClusterTask> onNode = _byNode[nodeId];

@@ -4,18 +4,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The strategy "binpack": fills a node before it uses the next, so that other nodes stay free for large tasks.</summary>
+/// <summary>The binpack strategy, which fills one node before using the next so that others stay free for large tasks.</summary>
 /// <remarks>
-/// Only reservations and <c>max_replicas</c> limit the number of tasks on a node. A service without them gets all its tasks on one node.
+/// Only reservations and <c>max_replicas</c> cap the tasks per node. Without them, all of a service's tasks land on one node.
 /// </remarks>
 internal sealed class BinPackPlugin : IScorePlugin
 {
     /// <inheritdoc/>
     public string Name => PlacementLabels.BinPack;
 
-    /// <summary>Rates a node: the percentage of its CPU and memory that is reserved after it got the task.</summary>
-    /// <param name="context">The task.</param>
-    /// <returns>The average of both percentages. 100 for a node that is full.</returns>
+    /// <summary>Scores a node by the percentage of its CPU and memory that would be reserved after placing the task.</summary>
+    /// <param name="context">The context for the task being placed.</param>
+    /// <returns>The average of the two percentages, where 100 means full.</returns>
     public int Score(PlacementContext context, NodeInfo node)
     {
         ArgumentNullException.ThrowIfNull(context);

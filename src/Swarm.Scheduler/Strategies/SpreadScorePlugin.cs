@@ -3,19 +3,19 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The default strategy: distributes the tasks of a service over the nodes.</summary>
+/// <summary>The default strategy, which spreads a service's tasks across nodes.</summary>
 /// <remarks>
-/// Nodes with fewer active tasks of the service are first, then nodes with fewer active tasks of all services, then nodes with a lower id.
-/// The scheduler keeps the nodes in this order. So it calls <see cref="Score"/> only if there are other scores to compare with.
+/// Nodes are ranked by the service's active task count, then total active tasks, then ID. The scheduler already keeps nodes in this order,
+/// so it calls <see cref="Score"/> only when other score plugins are present.
 /// </remarks>
 internal sealed class SpreadScorePlugin : IScorePlugin
 {
     /// <inheritdoc/>
     public string Name => PlacementLabels.Spread;
 
-    /// <summary>Rates a node: 100 divided by the number of tasks that the service would have on it.</summary>
-    /// <param name="context">The task.</param>
-    /// <returns>100 for the first task of the service on the node, then 50, 33, 25 and so on.</returns>
+    /// <summary>Scores a node as 100 divided by the number of tasks the service would have there.</summary>
+    /// <param name="context">The context for the task being placed.</param>
+    /// <returns>100 for the service's first task on the node, then 50, 33, 25 and so on.</returns>
     public int Score(PlacementContext context, NodeInfo node)
     {
         ArgumentNullException.ThrowIfNull(context);

@@ -9,24 +9,24 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
 namespace Swarm.Scheduler;
 
-/// <summary>Decides which volumes one task can use on one node. Not thread-safe.</summary>
-/// <param name="getUsers">Gets the tasks that use a volume, by its id.</param>
-/// <param name="getUsedVolumes">Gets the volumes that the tasks of the node use.</param>
+/// <summary>Determines which volumes a task can use on a given node. This type is not thread-safe.</summary>
+/// <param name="getUsers">Gets the tasks using a volume, given its ID.</param>
+/// <param name="getUsedVolumes">Gets the volumes in use on the node.</param>
 internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<VolumeUser>> getUsers, Func<IEnumerable<Volume>> getUsedVolumes)
 {
-    // The volumes that this task already has.
+    // The volumes already selected for this task.
     private readonly Dictionary<string, (Volume Volume, bool IsWriter)> _own = new(StringComparer.Ordinal);
 
-    /// <summary>Adds a volume to the task.</summary>
+    /// <summary>Records a volume as selected for the task.</summary>
     public void Add(Volume volume, bool isReader) => _own[volume.Id] = (volume, !isReader || _own.GetValueOrDefault(volume.Id).IsWriter);
 
-    /// <summary>Whether the task already has a volume.</summary>
+    /// <summary>Determines whether a volume is already selected for the task.</summary>
     public bool Contains(Volume volume) => _own.ContainsKey(volume.Id);
 
     /// <summary>Explains why the task cannot use a volume on the node.</summary>
-    /// <param name="isReader">Whether the task only reads.</param>
-    /// <param name="isShared">Whether several mounts of the task can use this volume, because they request it by name.</param>
-    /// <returns>The reason. Null if the task can use it.</returns>
+    /// <param name="isReader">Whether the mount is read-only.</param>
+    /// <param name="isShared">Whether the volume was requested by name, which lets several of the task's mounts share it.</param>
+    /// <returns>The reason, or null if the volume is usable.</returns>
     public string? FindProblem(Volume volume, bool isReader, bool isShared)
     {
         string name = volume.Spec?.Annotations?.Name ?? volume.Id;

@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler;
 
-/// <summary>The cluster volumes and the tasks that use them. Selects the volumes for a task. Not thread-safe.</summary>
+/// <summary>Tracks cluster volumes and the tasks using them, and selects volumes for new tasks. This type is not thread-safe.</summary>
 internal sealed class VolumeSet
 {
     private readonly Dictionary<string, Volume> _volumes = new(StringComparer.Ordinal);
@@ -31,7 +31,7 @@ internal sealed class VolumeSet
         }
     }
 
-    /// <summary>Removes a volume. The set keeps its users until their work has ended.</summary>
+    /// <summary>Removes a volume. Tasks using it are still tracked until they stop.</summary>
     public void Remove(string id)
     {
         if (!_volumes.Remove(id, out Volume? volume))
@@ -55,7 +55,7 @@ internal sealed class VolumeSet
         }
     }
 
-    /// <summary>Adds the volumes of a task (sign 1) or removes them (sign -1).</summary>
+    /// <summary>Reserves (sign 1) or releases (sign -1) a task's volumes.</summary>
     public void Book(ClusterTask task, int sign)
     {
         IReadOnlyList<VolumeAttachment> volumes = task.GetVolumes();
@@ -98,13 +98,13 @@ internal sealed class VolumeSet
         return freed;
     }
 
-    /// <summary>Selects a volume for each request of a task.</summary>
-    /// <param name="node">The node of the task.</param>
-    /// <param name="reason">The reason why one of the requests has no volume. Null if all requests have one.</param>
-    /// <returns>The volumes, in the order of the requests. Empty if a request has no volume.</returns>
+    /// <summary>Selects a volume for each of a task's requests.</summary>
+    /// <param name="node">The candidate node.</param>
+    /// <param name="reason">Why a request could not be satisfied, or null on success.</param>
+    /// <returns>The volumes in request order, or an empty list if any request could not be satisfied.</returns>
     /// <remarks>
-    /// Requests for a certain volume come first, then writers. So a request that can use any volume of a group never takes the only volume
-    /// that another request of the same task can use.
+    /// Requests for a specific volume are resolved first, then writers, so that a more flexible request does not take the only volume that
+    /// another can use.
     /// </remarks>
     public IReadOnlyList<VolumeAttachment> Select(VolumeRequest[] requests, Node node, out string? reason)
     {
@@ -180,5 +180,5 @@ internal sealed class VolumeSet
     private static string NameOf(Volume volume) => volume.Spec?.Annotations?.Name ?? "";
 }
 
-/// <summary>A task that uses a volume, from its assignment until its work has ended.</summary>
+/// <summary>A task that holds a volume, from assignment until it has stopped.</summary>
 internal readonly record struct VolumeUser(string TaskId, string NodeId, bool IsReader);

@@ -4,17 +4,17 @@ using Swarm.ServiceDiscovery.Selection;
 
 namespace Swarm.ServiceDiscovery.Following;
 
-/// <summary>The change tokens of services that callers wait for. Not thread-safe.</summary>
+/// <summary>Tracks the outstanding change tokens for each service. This type is not thread-safe.</summary>
 internal sealed class ChangeTokens
 {
-    // The list of services. Callers with an unknown name wait for it, too.
+    // The key for changes to the service list. Lookups of an unknown service use it too.
     private const string List = "";
 
     private readonly Dictionary<string, CancellationTokenSource> _sources = new(StringComparer.Ordinal);
 
-    /// <summary>Gets a token.</summary>
-    /// <param name="serviceId">The id of the service. Null for the list of services.</param>
-    /// <returns>The token. It reports the next change.</returns>
+    /// <summary>Gets a change token for a service or the service list.</summary>
+    /// <param name="serviceId">The service ID, or null for the service list.</param>
+    /// <returns>A token that fires on the next change.</returns>
     public IChangeToken Get(string? serviceId)
     {
         string id = serviceId ?? List;
@@ -27,8 +27,8 @@ internal sealed class ChangeTokens
         return new CancellationChangeToken(source.Token);
     }
 
-    /// <summary>Removes the tokens that must report a change.</summary>
-    /// <returns>The sources of the tokens. The caller cancels them.</returns>
+    /// <summary>Removes the tokens affected by a set of changes.</summary>
+    /// <returns>The token sources, which the caller must cancel.</returns>
     public IReadOnlyList<CancellationTokenSource> Take(TableChanges changes)
     {
         var taken = new List<CancellationTokenSource>();

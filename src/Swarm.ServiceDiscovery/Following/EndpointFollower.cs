@@ -6,7 +6,7 @@ using Swarm.Client.Internal;
 
 namespace Swarm.ServiceDiscovery.Following;
 
-/// <summary>Follows the cluster for <see cref="SwarmEndpoints"/>. Logs each problem once.</summary>
+/// <summary>Watches the cluster state for <see cref="SwarmEndpoints"/>, without logging the same error repeatedly.</summary>
 internal sealed class EndpointFollower(SwarmClient client, Action<Action<IClusterCopy>> apply, TimeProvider time, ILogger logger)
     : ClusterFollower(client, time, minDelay: TimeSpan.FromMilliseconds(100), maxDelay: TimeSpan.FromSeconds(5))
 {
@@ -14,7 +14,7 @@ internal sealed class EndpointFollower(SwarmClient client, Action<Action<ICluste
     private readonly ConcurrentDictionary<string, bool> _listedKinds = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, string> _errors = new(StringComparer.Ordinal);
 
-    /// <summary>Completes when the tables contain the complete state for the first time.</summary>
+    /// <summary>Completes when the initial cluster state has been loaded.</summary>
     public Task Loaded => _loaded.Task;
 
     protected override void Apply(Action<IClusterCopy> change) => apply(change);

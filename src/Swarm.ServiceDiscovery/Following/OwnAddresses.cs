@@ -7,8 +7,8 @@ namespace Swarm.ServiceDiscovery.Following;
 /// <summary>Reads the addresses of this machine or container.</summary>
 internal static class OwnAddresses
 {
-    /// <summary>Reads the addresses that other machines can use.</summary>
-    /// <returns>The addresses. Empty if the operating system does not report them.</returns>
+    /// <summary>Gets the local IP addresses, excluding loopback and IPv6 link-local addresses.</summary>
+    /// <returns>The addresses, or an empty set if the operating system cannot report them.</returns>
     public static IReadOnlySet<IPAddress> Read()
     {
         try

@@ -5,7 +5,9 @@ using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
 
-/// <summary>Leaves the address of a key as it is, for <see cref="KeyOwnerFilter"/>. So no later provider asks DNS for it.</summary>
+/// <summary>
+/// Passes a key address through unchanged for <see cref="KeyOwnerFilter"/> to resolve, so that no later provider looks it up in DNS.
+/// </summary>
 internal sealed class KeyAddressProvider : IServiceEndpointProvider
 {
     public ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)

@@ -8,10 +8,10 @@ using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
 
-/// <summary>Sends a request of <see cref="HttpClient"/> to the owner of a key, and repeats it while the key moves.</summary>
+/// <summary>Routes an <see cref="HttpClient"/> request to a key's owner, retrying while ownership is moving.</summary>
 /// <remarks>
-/// This is no provider of endpoints, because the resolver would keep a watcher for each key. A request that an owner may have handled is
-/// repeated only with GET and HEAD.
+/// This is not an endpoint provider, because the resolver would keep a watcher for every key. If the owner may already have handled the
+/// request, only GET and HEAD are retried.
 /// </remarks>
 internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
 {
@@ -23,7 +23,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
         {
             next(builder);
 
-            // The last handler sees redirects, and finds the owner again for each retry of a resilience handler.
+            // Add the handler last, so that it sees redirects and resolves the owner again each time a resilience handler retries.
             builder.AdditionalHandlers.Add(new Handler(services));
         };
 
@@ -34,7 +34,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 ? SendUntilHandledAsync(request, address, owners, cancellationToken)
                 : base.SendAsync(request, cancellationToken);
 
-        // The last two kinds come from SocketsHttpHandler: a new connection that is reset at once, and its ConnectTimeout.
+        // The last two cases come from SocketsHttpHandler: a connection reset immediately after connecting, and ConnectTimeout.
         private static bool IsUnhandled(Exception error) =>
             error
                 is SwarmException
@@ -69,7 +69,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 }
                 catch (Exception) when (!ReferenceEquals(request.RequestUri, target))
                 {
-                    // The owner has handled the request, and has redirected it.
+                    // Do not retry: a redirect means that the owner already handled the request.
                     throw;
                 }
                 catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)

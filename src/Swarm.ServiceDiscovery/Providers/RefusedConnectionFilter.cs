@@ -5,11 +5,14 @@ using Microsoft.Extensions.Http;
 
 namespace Swarm.ServiceDiscovery.Providers;
 
-/// <summary>Sends a request of <see cref="HttpClient"/> to the next task of a service, if a task refuses the connection.</summary>
-/// <remarks>The managers need one or two seconds to notice a killed task. The request has not been sent, so this is safe for all methods.</remarks>
+/// <summary>Retries an <see cref="HttpClient"/> request on another of the service's tasks when a connection is refused.</summary>
+/// <remarks>
+/// Covers the second or two that managers take to notice a killed task. The request was never sent, so retrying is safe for any HTTP
+/// method.
+/// </remarks>
 internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
 {
-    // Service discovery selects the endpoints in turn, but other requests take turns, too. So a request can get the same endpoint again.
+    // Concurrent requests share the round-robin rotation, so a retry can land on the same endpoint again.
     private const int MaxAttempts = 16;
 
     private static readonly HttpRequestOptionsKey<bool> Redirected = new("Swarm.Redirected");
@@ -19,12 +22,12 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
         {
             next(builder);
 
-            // The handler of service discovery must come later, so that it selects an endpoint for each attempt.
+            // Run before the service discovery handler, so that it picks an endpoint for each attempt.
             builder.AdditionalHandlers.Insert(0, new Handler(services));
             builder.AdditionalHandlers.Add(new RedirectDetector());
         };
 
-    // The handler of service discovery restores the address of a request. So only a later handler sees a redirect.
+    // The service discovery handler restores the request URI, so only a handler after it can detect a redirect.
     private sealed class RedirectDetector : DelegatingHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -54,7 +57,7 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
                 }
                 catch (Exception e) when (IsRefusal(e) && attempt < MaxAttempts && !request.Options.TryGetValue(Redirected, out _))
                 {
-                    // A task that has redirected the request has also handled it.
+                    // Redirected requests are excluded above, because a task has already handled them.
                     if (!await HasSeveralEndpointsAsync(request.RequestUri?.Host ?? "", cancellationToken))
                     {
                         throw;
@@ -63,7 +66,7 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
             }
         }
 
-        // SocketsHttpHandler does not wrap the error of a new connection that is reset at once.
+        // SocketsHttpHandler throws an unwrapped SocketException if a new connection is reset immediately.
         private static bool IsRefusal(Exception error) =>
             error switch
             {

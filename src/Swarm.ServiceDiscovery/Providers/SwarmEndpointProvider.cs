@@ -4,22 +4,22 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Swarm.ServiceDiscovery.Providers;
 
-/// <summary>Adds the endpoints of one service.</summary>
-/// <param name="cluster">Finds the endpoints.</param>
+/// <summary>Provides the endpoints for one service.</summary>
+/// <param name="cluster">The endpoint source.</param>
 /// <param name="query">The service and its port.</param>
-/// <param name="selectsScheme">Whether the caller supports several schemes, so that the endpoint must contain one of them.</param>
+/// <param name="selectsScheme">Whether the caller allows multiple schemes, in which case each endpoint must specify one.</param>
 internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQuery query, bool selectsScheme)
     : IServiceEndpointProvider,
         IHostNameFeature
 {
     private const int DefaultPort = -1;
 
-    /// <summary>Gets the name that requests contain as their host, as if the caller had used DNS.</summary>
+    /// <summary>Gets the host name to send in requests, as if the service had been resolved through DNS.</summary>
     public string HostName => query.Service;
 
     public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
-        // An earlier provider has priority, for example the configuration of the program.
+        // Earlier providers, such as application configuration, take precedence.
         if (endpoints.Endpoints.Count > 0)
         {
             return;
@@ -27,7 +27,7 @@ internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQue
 
         SwarmEndpointList found = await cluster.FindAsync(query, cancellationToken);
 
-        // Without endpoints, the next provider is used until the token reports a change.
+        // Add the token even if there are no endpoints, so that the next provider is used only until some appear.
         endpoints.AddChangeToken(found.ChangeToken);
         foreach (SwarmEndpoint endpoint in found.Endpoints)
         {
@@ -41,7 +41,7 @@ internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQue
 
     public ValueTask DisposeAsync() => default;
 
-    /// <summary>Gets the name of this provider for the logs of service discovery.</summary>
+    /// <summary>Returns the provider name shown in service discovery logs.</summary>
     /// <returns>The name.</returns>
     public override string ToString() => "Swarm";
 

@@ -8,13 +8,13 @@ using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
 
-/// <summary>Connects Microsoft.Extensions.ServiceDiscovery with the services of a cluster.</summary>
+/// <summary>Exposes cluster services to Microsoft.Extensions.ServiceDiscovery.</summary>
 internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IOptions<ServiceDiscoveryOptions> options)
     : IServiceEndpointProviderFactory
 {
     private const string LocalHost = "localhost";
 
-    // Names of services contain no dots. So requests to other hosts never wait for the cluster.
+    // Service names cannot contain dots, so requests to external hosts never wait for the cluster.
     public static bool CanBeService(string name) =>
         SwarmNames.IsServiceName(name) && !name.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
 
@@ -39,7 +39,7 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
             Schemes = options.Value.ApplyAllowedSchemes(query.IncludedSchemes),
         };
 
-    // The text is a URI such as https+http://web:8080, or only web:8080.
+    // Accepts a URI such as https+http://web:8080, or just web:8080.
     private static string? ReadPort(string text)
     {
         string uri = text.Contains("://", StringComparison.Ordinal) ? text : "any://" + text;

@@ -9,49 +9,51 @@ using Swarm.Core.Internal;
 namespace Swarm.ServiceDiscovery.Selection;
 
 /// <summary>
-/// The state of the cluster, as far as it matters for endpoints. It collects which services have changed. A deterministic state machine,
-/// not thread-safe.
+/// Caches the cluster state needed to resolve endpoints, and tracks which services have changed. This type is deterministic and is not
+/// thread-safe.
 /// </summary>
 /// <param name="ownAddresses">The addresses of this machine or container.</param>
-/// <param name="networks">The names or ids of networks that the caller can reach in addition.</param>
+/// <param name="networks">The names or IDs of additional networks that the caller can reach.</param>
 internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadOnlyCollection<string> networks) : IClusterCopy
 {
     private readonly SortedDictionary<string, Node> _nodes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Service> _services = new(StringComparer.Ordinal);
 
-    // Managers reject two names that differ only in upper and lower case.
+    // Managers reject names that differ only by case.
     private readonly Dictionary<string, string> _serviceIds = new(StringComparer.OrdinalIgnoreCase);
 
-    // Only tasks that run.
+    // Running tasks only.
     private readonly Dictionary<string, ClusterTask> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SortedDictionary<string, ClusterTask>> _tasksOfServices = new(StringComparer.Ordinal);
 
-    // The tasks that have an address of this machine, with the ids of their networks.
+    // Maps each task that has one of the local addresses to its network IDs.
     private readonly Dictionary<string, string[]> _ownNetworks = new(StringComparer.Ordinal);
 
-    // The services whose missing endpoints were reported, with the port of that query. Queries for their other ports can succeed.
+    // Services already reported as having no endpoints. The queried port is kept, because queries for other ports may succeed.
     private readonly Dictionary<string, string?> _reportedPorts = new(StringComparer.Ordinal);
     private HashSet<string> _changedServices = new(StringComparer.Ordinal);
     private bool _hasListChanged;
     private bool _haveAllChanged;
 
-    /// <summary>Gets all services, ordered by id.</summary>
+    /// <summary>Gets all services, ordered by ID.</summary>
     public IReadOnlyList<Service> Services => [.. _services.Values];
 
     /// <summary>Finds the endpoints of a service.</summary>
-    /// <param name="serviceId">The id of the service. Null if it does not exist.</param>
+    /// <param name="serviceId">The service ID, or null if the service does not exist.</param>
     public IReadOnlyList<SwarmEndpoint> Find(EndpointQuery query, out string? serviceId) =>
         _serviceIds.TryGetValue(query.Service, out serviceId) && _tasksOfServices.TryGetValue(serviceId, out var tasks)
             ? new EndpointSelector(_services[serviceId], _nodes, IsShared, query).Select(tasks.Values)
             : [];
 
-    /// <summary>Gets whether all endpoints are balancers. A balancer has the id of its node.</summary>
+    /// <summary>Determines whether all endpoints are load balancers, which are identified by their node's ID.</summary>
     public bool AreBalancers(IReadOnlyList<SwarmEndpoint> endpoints) => endpoints.Count > 0 && endpoints.All(e => _nodes.ContainsKey(e.Id));
 
-    /// <summary>Gets why a service has no endpoints, and what to do. Returns it once, until the service has had endpoints again.</summary>
-    /// <param name="serviceId">The id of the service.</param>
-    /// <param name="hasEndpoints">Whether the query has found endpoints.</param>
-    /// <returns>Null if there is nothing new to report.</returns>
+    /// <summary>
+    /// Explains why a service has no endpoints and how to fix it. The message is not returned again until the service has recovered.
+    /// </summary>
+    /// <param name="serviceId">The service ID.</param>
+    /// <param name="hasEndpoints">Whether the query found any endpoints.</param>
+    /// <returns>The message, or null if there is nothing new to report.</returns>
     public string? TakeProblem(string serviceId, EndpointQuery query, bool hasEndpoints)
     {
         const string HowToReport =
@@ -111,9 +113,9 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         }
     }
 
-    /// <summary>Removes all objects of one kind that do not exist any longer.</summary>
-    /// <typeparam name="T">The kind: nodes, services or tasks.</typeparam>
-    /// <param name="ids">The ids of the objects that exist.</param>
+    /// <summary>Removes cached objects of one type that no longer exist.</summary>
+    /// <typeparam name="T">The object type: node, service or task.</typeparam>
+    /// <param name="ids">The IDs of the objects to keep.</param>
     public void Retain<T>(IReadOnlySet<string> ids)
         where T : class, IStoreObject
     {
@@ -168,7 +170,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     {
         if (_services.Remove(id, out Service? service))
         {
-            // A new service can already have the same name.
+            // A new service may already have taken the name.
             string name = ObjectNaming.GetName(service);
             if (_serviceIds.GetValueOrDefault(name) == id)
             {
@@ -232,8 +234,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         || _ownNetworks.Values.Any(ids => ids.Contains(network.Id));
 }
 
-/// <summary>The changes of <see cref="ClusterTables"/>.</summary>
-/// <param name="IsList">Whether a service was created or removed, or has other labels.</param>
-/// <param name="IsAll">Whether the endpoints of all services can have changed.</param>
-/// <param name="Services">The ids of the services whose endpoints can have changed.</param>
+/// <summary>The changes accumulated by <see cref="ClusterTables"/>.</summary>
+/// <param name="IsList">Whether a service was created, removed or relabeled.</param>
+/// <param name="IsAll">Whether every service's endpoints may have changed.</param>
+/// <param name="Services">The IDs of services whose endpoints may have changed.</param>
 internal readonly record struct TableChanges(bool IsList, bool IsAll, IReadOnlyCollection<string> Services);

@@ -6,11 +6,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.ServiceDiscovery.Selection;
 
-/// <summary>Reads from stored objects what matters for endpoints.</summary>
+/// <summary>Inspects the node and task properties that affect endpoints.</summary>
 internal static class EndpointFacts
 {
-    /// <summary>Gets whether a task can get requests. A task with a health check is RUNNING only while it is healthy.</summary>
-    /// <returns>The standing of the task, without its node.</returns>
+    /// <summary>Determines whether a task can receive requests. A task with a health check is RUNNING only while it is healthy.</summary>
+    /// <returns>The task's readiness, regardless of its node's state.</returns>
     public static TaskStanding GetStanding(ClusterTask? task)
     {
         if (task is null || task.ObservedState() != TaskState.Running)
@@ -26,9 +26,9 @@ internal static class EndpointFacts
         return TaskStanding.Ready;
     }
 
-    /// <summary>Gets whether two versions of a task lead to the same endpoints.</summary>
-    /// <param name="before">The earlier version. Null if there is none.</param>
-    /// <param name="after">The later version. Null if there is none.</param>
+    /// <summary>Determines whether two versions of a task yield the same endpoints.</summary>
+    /// <param name="before">The earlier version, if any.</param>
+    /// <param name="after">The later version, if any.</param>
     /// <returns>True if nothing relevant has changed.</returns>
     public static bool AreSame(ClusterTask? before, ClusterTask? after)
     {
@@ -45,8 +45,8 @@ internal static class EndpointFacts
             );
     }
 
-    /// <summary>Gets whether two versions of a node lead to the same endpoints.</summary>
-    /// <param name="before">The earlier version. Null if there is none.</param>
+    /// <summary>Determines whether two versions of a node yield the same endpoints.</summary>
+    /// <param name="before">The earlier version, if any.</param>
     /// <param name="after">The later version.</param>
     /// <returns>True if nothing relevant has changed.</returns>
     public static bool AreSame(Node? before, Node after) =>
@@ -56,22 +56,25 @@ internal static class EndpointFacts
         && HasOverlays(before) == HasOverlays(after)
         && AdvertisedAddress.Get(before) == AdvertisedAddress.Get(after);
 
-    /// <summary>Gets whether the tasks of a node can respond. After a change of leader, a node can be UNKNOWN for a time.</summary>
+    /// <summary>
+    /// Determines whether a node's tasks may be reachable. UNKNOWN counts as up, because nodes can be in that state briefly after a leader
+    /// change.
+    /// </summary>
     /// <returns>False if the node is DOWN.</returns>
     public static bool IsUp(Node node) => node.Status?.State != NodeStatus.Types.State.Down;
 
-    /// <summary>Gets whether a node forwards ports that are published on all nodes.</summary>
-    /// <returns>True if the node reports the driver for networks of the cluster.</returns>
+    /// <summary>Determines whether a node participates in the routing mesh.</summary>
+    /// <returns>True if the node advertises the overlay network driver.</returns>
     public static bool HasOverlays(Node node) => node.HasNetworkDriver(NetworkObjects.Overlay);
 }
 
-/// <summary>Whether a task can get requests.</summary>
+/// <summary>Specifies whether a task can receive requests.</summary>
 internal enum TaskStanding
 {
-    /// <summary>The task does not run.</summary>
+    /// <summary>The task is not running.</summary>
     None,
 
-    /// <summary>The task still runs, but will stop. It gets requests only if no other task can.</summary>
+    /// <summary>The task is shutting down and receives requests only if no other task can.</summary>
     Draining,
 
     /// <summary>The task is running and healthy.</summary>

@@ -8,16 +8,16 @@ using Swarm.Core.Internal;
 namespace Swarm.ServiceDiscovery.Selection;
 
 /// <summary>
-/// Finds the addresses at which the caller can reach the tasks of a service. These are the rules for each task, in this order:
+/// Finds the addresses at which the caller can reach a service's tasks. For each task, the first matching rule applies:
 /// <list type="number">
-/// <item>If the caller shares a network of the cluster with the task, it is the address of the task in this network.</item>
-/// <item>If the port is open on the node of the task, it is the address of this node.</item>
-/// <item>If the port is published on all nodes, it is the address of each node.</item>
+/// <item>If the caller shares a cluster network with the task, use the task's address on that network.</item>
+/// <item>If the port is open on the task's node, use that node's address.</item>
+/// <item>If the port is published on all nodes, use every node's address.</item>
 /// </list>
-/// A pure function of its input.
+/// The result depends only on the inputs.
 /// </summary>
-/// <param name="nodes">All nodes, by id.</param>
-/// <param name="isShared">Gets whether the caller can reach the addresses of a network.</param>
+/// <param name="nodes">All nodes, keyed by ID.</param>
+/// <param name="isShared">Determines whether the caller can reach addresses on a network.</param>
 internal sealed class EndpointSelector(
     Service service,
     IReadOnlyDictionary<string, Node> nodes,
@@ -30,8 +30,8 @@ internal sealed class EndpointSelector(
 
     /// <summary>Selects the endpoints.</summary>
     /// <returns>
-    /// The endpoints, ordered by id. Tasks that will stop are included only if no other task can respond. The same applies to tasks on nodes
-    /// that are DOWN, because often only the agent of such a node has stopped, and to tasks inside a program that seems to have ended.
+    /// The endpoints, ordered by ID. Draining tasks are included only if no ready task is reachable. The last resort is tasks on DOWN nodes
+    /// (often only the agent has stopped) and in-process tasks whose host appears to have exited.
     /// </returns>
     public IReadOnlyList<SwarmEndpoint> Select(IReadOnlyCollection<ClusterTask> tasks)
     {
@@ -82,7 +82,7 @@ internal sealed class EndpointSelector(
 
         if (PortSelection.Select([.. ports.Where(static p => p.PublishedPort != 0)], query) is not { } published)
         {
-            // Most programs do not report their port. Without networks, a process listens on its node.
+            // Most applications don't report their port. A process with no networks listens on its node's address.
             if (
                 ports.Count == 0
                 && task.Networks.Count == 0
@@ -135,7 +135,7 @@ internal sealed class EndpointSelector(
 
     private void Add(string id, string host, uint port, PortConfig? config)
     {
-        // The managers do not know the address of a node before its first session.
+        // A node's address is unknown until its first session with a manager.
         if (host.Length > 0)
         {
             _found[id] = new SwarmEndpoint(id, host, (int)port, config is not null && PortSelection.IsHttps(config));

@@ -5,17 +5,17 @@ using Swarm.Api.Objects;
 
 namespace Swarm.ServiceDiscovery.Selection;
 
-/// <summary>Selects the port of a service that a query means.</summary>
+/// <summary>Selects the service port that matches a query.</summary>
 internal static class PortSelection
 {
     private const string Https = "https";
     private const uint HttpsPort = 443;
 
     /// <summary>
-    /// Gets the TCP ports of a task: first the ports of its service, then other ports that the task has reported. Ports of the node that
-    /// the task has not reported are last, because perhaps nothing listens there.
+    /// Gets a task's TCP ports: the service's ports first, then any others the task reported. Unreported host-mode ports come last, because
+    /// nothing may be listening on them.
     /// </summary>
-    /// <returns>The ports. For a port on the task's node, the published port is the port that the task has reported.</returns>
+    /// <returns>The ports. Host-mode ports use the published port number reported by the task.</returns>
     public static List<PortConfig> GetPorts(Service service, ClusterTask task)
     {
         IReadOnlyList<PortConfig> configured;
@@ -61,7 +61,7 @@ internal static class PortSelection
 
     /// <summary>Selects a port.</summary>
     /// <param name="ports">The ports that the caller can reach.</param>
-    /// <returns>The port. Null if there is none.</returns>
+    /// <returns>The matching port, or null if there is none.</returns>
     public static PortConfig? Select(IReadOnlyList<PortConfig> ports, EndpointQuery query)
     {
         if (query.Port is { } name)
@@ -83,15 +83,15 @@ internal static class PortSelection
         return ports.Count > 0 ? ports[0] : null;
     }
 
-    /// <summary>Gets the number of the requested port.</summary>
-    /// <returns>Null if the query has no port, or the name of a port.</returns>
+    /// <summary>Parses the requested port as a number.</summary>
+    /// <returns>The port number, or null if the query omits the port or specifies it by name.</returns>
     public static uint? GetNumber(EndpointQuery query) =>
         uint.TryParse(query.Port, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number is > 0 and <= ushort.MaxValue
             ? number
             : null;
 
-    /// <summary>Gets whether a port uses TLS, as far as its name and number show it.</summary>
-    /// <returns>True for the name <c>https</c> and for port 443.</returns>
+    /// <summary>Infers from a port's name and number whether it uses TLS.</summary>
+    /// <returns>True if the port is named <c>https</c> or targets port 443.</returns>
     public static bool IsHttps(PortConfig port) => HasName(port, Https) || port.TargetPort == HttpsPort;
 
     private static bool HasName(PortConfig port, string name) => port.Name.Equals(name, StringComparison.OrdinalIgnoreCase);

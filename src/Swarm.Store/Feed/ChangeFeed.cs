@@ -3,14 +3,14 @@ using Swarm.Api;
 
 namespace Swarm.Store;
 
-/// <summary>Sends all committed changes to any number of readers. Thread-safe.</summary>
+/// <summary>Publishes committed changes to any number of readers. This type is thread-safe.</summary>
 /// <remarks>
-/// Each reader has its own buffer of limited size. If a reader is too slow, it loses the buffered changes and receives a reset. A slow
-/// reader does not delay the writer or the other readers.
+/// Each reader has a bounded buffer. If it overflows, the buffered changes are dropped and the reader receives a reset, so a slow reader
+/// never blocks the writer or other readers.
 /// </remarks>
 public sealed class ChangeFeed
 {
-    /// <summary>The default capacity of a reader: 10,000 changes.</summary>
+    /// <summary>The default reader capacity, 10,000 changes.</summary>
     public const int DefaultCapacity = 10_000;
 
     private readonly Lock _lock = new();
@@ -34,19 +34,19 @@ public sealed class ChangeFeed
 
     /// <summary>Creates a reader. Its first item is a reset with the current state.</summary>
     /// <param name="capacity">The maximum number of buffered changes, at least 1. An item without changes counts as one change.</param>
-    /// <returns>The reader. Dispose it after use.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The capacity is below 1.</exception>
+    /// <returns>A reader that the caller must dispose.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The capacity is less than 1.</exception>
     public FeedReader Subscribe(int capacity = DefaultCapacity) => Subscribe(capacity, FeedItem.AllKinds);
 
-    /// <summary>Creates a reader for some kinds of objects. Its first item is a reset with the current state.</summary>
+    /// <summary>Creates a reader filtered by object kind. Its first item is a reset with the current state.</summary>
     /// <remarks>
-    /// <see cref="FeedReader.TryRead"/> returns all log entries that change no such object as one item without changes. They end a wait only
-    /// after they have replaced about 1 MiB of objects, so that the consumer can release its older state.
+    /// <see cref="FeedReader.TryRead"/> coalesces log entries that don't match the filter into one empty item. Such entries wake a waiting
+    /// consumer only once they have replaced about 1 MiB of objects, so that it can release its stale view.
     /// </remarks>
     /// <param name="capacity">The maximum number of buffered changes, at least 1.</param>
-    /// <param name="kinds">The kinds of objects.</param>
-    /// <returns>The reader. Dispose it after use.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The capacity is below 1.</exception>
+    /// <param name="kinds">The object kinds to watch.</param>
+    /// <returns>A reader that the caller must dispose.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The capacity is less than 1.</exception>
     public FeedReader Subscribe(int capacity, IReadOnlyCollection<ObjectKind> kinds)
     {
         ArgumentNullException.ThrowIfNull(kinds);

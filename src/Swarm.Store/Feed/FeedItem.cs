@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Store;
 
-/// <summary>The changes of one committed log entry, or a reset. Immutable.</summary>
+/// <summary>An immutable feed item: either the changes from one committed log entry or a reset.</summary>
 public sealed class FeedItem
 {
     internal const uint AllKinds = uint.MaxValue;
@@ -30,22 +30,22 @@ public sealed class FeedItem
     public ulong Index => View.Index;
 
     /// <summary>
-    /// Gets whether this item is a reset: this reader missed earlier changes. The first item of each reader is a reset. Later resets follow
-    /// when the reader was too slow or a snapshot was installed. After a reset, start again from <see cref="View"/>. Or continue with
-    /// <see cref="StoreView.ChangesSince"/>, if you kept the view of the last item.
+    /// Gets whether this item is a reset, meaning that the reader missed earlier changes. A reader receives a reset as its first item, when
+    /// it falls behind, and when a snapshot is installed. To recover, rebuild from <see cref="View"/>, or call
+    /// <see cref="StoreView.ChangesSince"/> with the previous item's view.
     /// </summary>
     public bool IsReset { get; }
 
-    /// <summary>Gets the state after the entry.</summary>
+    /// <summary>Gets the state after the entry was applied.</summary>
     public StoreView View { get; }
 
-    /// <summary>Gets the changes of the entry, in order. Empty for a reset and for an entry without effect.</summary>
+    /// <summary>Gets the entry's changes, in order. The list is empty for resets and no-op entries.</summary>
     public IReadOnlyList<StoreChange> Changes { get; }
 
-    /// <summary>The kinds of the changed objects. Each kind is one bit.</summary>
+    /// <summary>A bit mask of the object kinds that changed.</summary>
     internal uint Kinds { get; }
 
-    /// <summary>Roughly the memory of the objects that the entry has replaced or removed.</summary>
+    /// <summary>The approximate size of the objects that the entry replaced or removed.</summary>
     internal long ReplacedBytes { get; }
 
     internal static uint Bit(ObjectKind kind) => 1u << (int)kind;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store;
 
-/// <summary>A reader of a <see cref="ChangeFeed"/>. Items are ordered by index. Only one consumer can use a reader.</summary>
-/// <remarks>If the consumer runs in a mailbox, it continues in the same mailbox after <see cref="WaitAsync"/>.</remarks>
+/// <summary>A single-consumer reader that returns <see cref="ChangeFeed"/> items in index order.</summary>
+/// <remarks>A consumer running on a mailbox resumes on that mailbox after awaiting <see cref="WaitAsync"/>.</remarks>
 public sealed class FeedReader : IDisposable
 {
-    // A consumer keeps its last state, and with it all objects that were replaced or removed since then.
+    // Limits retained memory: a consumer's last view keeps alive every object replaced or removed since.
     private const long MaxSkippedBytes = 1024 * 1024;
 
     private readonly Lock _lock = new();
@@ -60,9 +60,9 @@ public sealed class FeedReader : IDisposable
 
     /// <summary>Waits until there is an item to read.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>True if there is an item. False if the feed has ended.</returns>
-    /// <exception cref="InvalidOperationException">Another consumer already waits.</exception>
-    /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
+    /// <returns>True if an item is available, or false if the feed has completed.</returns>
+    /// <exception cref="InvalidOperationException">Another consumer is already waiting.</exception>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
     public ValueTask<bool> WaitAsync(CancellationToken cancellationToken = default)
     {
         lock (_lock)
@@ -88,7 +88,7 @@ public sealed class FeedReader : IDisposable
         return cancellationToken.CanBeCanceled ? AwaitAsync(_waiter, cancellationToken) : new(_waiter.Task);
     }
 
-    /// <summary>Stops the reader. A wait in progress returns false.</summary>
+    /// <summary>Unsubscribes from the feed. A pending wait returns false.</summary>
     public void Dispose()
     {
         _feed.Remove(this);

@@ -3,36 +3,35 @@ using Swarm.Api;
 
 namespace Swarm.Store;
 
-/// <summary>Receives events from the log.</summary>
+/// <summary>Receives events from the replicated log.</summary>
 /// <remarks>
-/// The proposer can call these methods from any thread, also during <see cref="IProposer.Propose"/>. Calls do not overlap, except calls to
-/// <see cref="StoppedLeading"/>. Implementations must return immediately and must not call the proposer.
+/// The proposer may call these methods on any thread, including from within <see cref="IProposer.Propose"/>. Only
+/// <see cref="StoppedLeading"/> may be called concurrently with other calls. Implementations must not block or call back into the proposer.
 /// </remarks>
 public interface ILogListener
 {
-    /// <summary>Reports that this manager started leading.</summary>
-    /// <param name="term">The number of the leadership term (the Raft term). It is higher than all previous numbers.</param>
+    /// <summary>Called when this manager becomes the leader.</summary>
+    /// <param name="term">The Raft term, which is greater than any previous term.</param>
     /// <param name="lastIndex">
-    /// The index of the last entry in the log. The proposer reports all entries up to this index. The writer waits for them before it
-    /// writes.
+    /// The index of the last log entry. The writer does not write until the proposer has reported every entry up to this index.
     /// </param>
     void StartedLeading(ulong term, ulong lastIndex);
 
-    /// <summary>Reports that a leadership term ended. Entries of this term can still commit, and are then reported.</summary>
-    /// <param name="term">The number of the term.</param>
+    /// <summary>Called when this manager loses leadership. Entries from the term may still be committed and reported later.</summary>
+    /// <param name="term">The term that ended.</param>
     void StoppedLeading(ulong term);
 
-    /// <summary>Reports the next committed entry. Each index is reported once, in order.</summary>
-    /// <param name="index">The index of the entry: the previous index plus one.</param>
+    /// <summary>Called exactly once for each committed entry, in index order.</summary>
+    /// <param name="index">The entry's index, one greater than the previous index.</param>
     /// <param name="term">The term in which the entry was proposed.</param>
-    /// <param name="request">The actions. Null for an entry that does not belong to the store, such as a membership change.</param>
+    /// <param name="request">The store actions, or null for a non-store entry such as a membership change.</param>
     void EntryCommitted(ulong index, ulong term, InternalRaftRequest? request);
 
-    /// <summary>Reports that a snapshot replaced the log. Never called while this manager leads.</summary>
-    /// <param name="state">The state after the last entry that the snapshot includes.</param>
+    /// <summary>Called when a snapshot replaces the log. Never called on the leader.</summary>
+    /// <param name="state">The state as of the snapshot's last entry.</param>
     void SnapshotInstalled(StoreView state);
 
-    /// <summary>Requests the state after all entries reported so far. The log needs it to create a snapshot.</summary>
-    /// <param name="callback">Called once with the state, in the writer's mailbox. Not called if the writer has stopped.</param>
+    /// <summary>Requests the state as of the last reported entry, so that the log can take a snapshot.</summary>
+    /// <param name="callback">Called once with the state, on the writer's mailbox, unless the writer has stopped.</param>
     void SnapshotRequested(Action<StoreView> callback);
 }

@@ -1,26 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store;
 
-/// <summary>Appends entries to the log that all managers share, and reports the events of the log.</summary>
-/// <remarks>The writer calls these methods from its mailbox, one at a time. The proposer reports events in the order of the log.</remarks>
+/// <summary>Appends entries to the managers' replicated log and reports log events.</summary>
+/// <remarks>The writer calls these methods one at a time from its mailbox. The proposer reports events in log order.</remarks>
 public interface IProposer
 {
-    /// <summary>Starts to report events. Called once, before all other methods.</summary>
+    /// <summary>Starts reporting events. Called once, before any other method.</summary>
     /// <param name="listener">Receives the events.</param>
     void Start(ILogListener listener);
 
-    /// <summary>Appends an entry after all entries that were proposed before. Must not block.</summary>
+    /// <summary>Appends an entry after all previously proposed entries. Must not block.</summary>
     /// <remarks>
-    /// The entry must get exactly the index <see cref="StoreProposal.Index"/>. If this is not possible, the proposer does not append the
-    /// entry. It ends the leadership term (<see cref="ILogListener.StoppedLeading"/>) and ignores all other proposals of this term.
+    /// The entry must be appended at exactly <see cref="StoreProposal.Index"/>. If that is not possible, the proposer drops it, steps down
+    /// (<see cref="ILogListener.StoppedLeading"/>) and ignores the term's remaining proposals.
     /// </remarks>
     /// <param name="proposal">The entry.</param>
     void Propose(StoreProposal proposal);
 
-    /// <summary>
-    /// Gives up leadership, because the writer cannot continue to lead. This manager can lead again later, but not immediately.
-    /// </summary>
+    /// <summary>Gives up leadership when the writer cannot continue. This manager may become leader again, but not immediately.</summary>
     /// <param name="term">The term to end.</param>
-    /// <param name="reason">The reason for the log, in one line.</param>
+    /// <param name="reason">A single-line reason, used for logging.</param>
     void StepDown(ulong term, string reason);
 }

@@ -3,10 +3,8 @@ using Swarm.Core;
 
 namespace Swarm.Store;
 
-/// <summary>
-/// A log in memory for a single manager, without replication. The log is lost when the process ends. Also useful for tests.
-/// </summary>
-/// <remarks>This manager always leads. Proposed entries commit immediately, through the mailbox.</remarks>
+/// <summary>An in-memory, unreplicated log for a single manager or for tests. Its contents are lost when the process exits.</summary>
+/// <remarks>This manager is always the leader. Proposals commit as soon as the mailbox processes them.</remarks>
 public sealed class LocalProposer : IProposer, IDisposable
 {
     private readonly Mailbox _mailbox;
@@ -19,9 +17,11 @@ public sealed class LocalProposer : IProposer, IDisposable
     private bool _disposed;
 
     /// <summary>Creates a log.</summary>
-    /// <param name="mailbox">The mailbox that reports the commits. You can use the writer's mailbox.</param>
-    /// <param name="lastIndex">The index of the last entry in the writer's initial state. Default 0, for the empty state.</param>
-    /// <param name="delayAfterStepDown">The time from <see cref="StepDown"/> to the next leadership term. Default 1 s.</param>
+    /// <param name="mailbox">The mailbox on which commits are reported. This can be the writer's mailbox.</param>
+    /// <param name="lastIndex">The index of the last entry in the writer's initial state. The default is 0, for an empty store.</param>
+    /// <param name="delayAfterStepDown">
+    /// The delay between <see cref="StepDown"/> and the next leadership term. The default is 1 second.
+    /// </param>
     public LocalProposer(Mailbox mailbox, ulong lastIndex = 0, TimeSpan? delayAfterStepDown = null)
     {
         ArgumentNullException.ThrowIfNull(mailbox);
@@ -48,7 +48,7 @@ public sealed class LocalProposer : IProposer, IDisposable
     /// <inheritdoc/>
     public void StepDown(ulong term, string reason) => _mailbox.Post(() => StopLeading(term));
 
-    /// <summary>Stops the log. It then reports no events.</summary>
+    /// <summary>Stops the log from reporting further events.</summary>
     public void Dispose() =>
         _mailbox.Post(() =>
         {

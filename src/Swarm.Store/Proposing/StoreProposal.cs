@@ -4,7 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Store;
 
-/// <summary>An entry that the writer proposes for the log. Immutable.</summary>
+/// <summary>An immutable log entry proposed by the writer.</summary>
 public sealed class StoreProposal
 {
     internal StoreProposal(ulong term, ulong index, InternalRaftRequest? request, object? payload)
@@ -15,19 +15,17 @@ public sealed class StoreProposal
         Payload = payload;
     }
 
-    /// <summary>Gets the leadership term of the entry. The proposer must not append the entry in another term.</summary>
+    /// <summary>Gets the entry's leadership term. The proposer must not append the entry in any other term.</summary>
     public ulong Term { get; }
 
-    /// <summary>Gets the index that the entry must get, because the versions of its objects contain this index.</summary>
+    /// <summary>Gets the index at which the entry must be appended, since its objects already use this index as their version.</summary>
     public ulong Index { get; }
 
-    /// <summary>Gets the actions. Null if the entry has a <see cref="Payload"/>.</summary>
+    /// <summary>Gets the store actions, or null if the entry has a <see cref="Payload"/>.</summary>
     public InternalRaftRequest? Request { get; }
 
-    /// <summary>
-    /// Gets the content of an entry that does not belong to the store, such as a membership change. Null for other entries.
-    /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the content of a non-store entry, such as a membership change, or null for a store entry.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public object? Payload { get; }
 }

@@ -4,19 +4,19 @@ using Swarm.Store.Trees;
 
 namespace Swarm.Store.Tables;
 
-/// <summary>Defines how a secondary index gets its keys.</summary>
+/// <summary>Defines how a secondary index extracts keys from objects.</summary>
 internal abstract class IndexDefinition
 {
-    /// <summary>Adds the keys of an object. An index can have no key, one key or several keys for an object.</summary>
+    /// <summary>Adds an object's index keys (zero or more) to the list.</summary>
     public abstract void AddKeys(IStoreObject o, List<IndexKey> keys);
 
-    /// <summary>Whether two versions certainly have the same keys. Decides this without creating the keys.</summary>
+    /// <summary>Returns true if two versions are known to have the same keys, without computing the keys.</summary>
     public abstract bool SameKeys(IStoreObject a, IStoreObject b);
 }
 
-/// <summary>Defines an index of one type of objects.</summary>
-/// <param name="addKeys">Adds the keys of an object to a list.</param>
-/// <param name="sameKeys">Whether two versions of an object have the same keys. May return false if this is not certain.</param>
+/// <summary>Defines an index over one object type.</summary>
+/// <param name="addKeys">Adds an object's keys to a list.</param>
+/// <param name="sameKeys">Determines whether two versions of an object have the same keys. False negatives are allowed.</param>
 internal sealed class IndexDefinition<T>(Action<T, List<IndexKey>> addKeys, Func<T, T, bool> sameKeys) : IndexDefinition
     where T : class, IStoreObject
 {
@@ -25,7 +25,7 @@ internal sealed class IndexDefinition<T>(Action<T, List<IndexKey>> addKeys, Func
     public override bool SameKeys(IStoreObject a, IStoreObject b) => sameKeys((T)a, (T)b);
 }
 
-/// <summary>Two lists of keys. An editor reuses them to avoid allocations.</summary>
+/// <summary>Scratch key lists that an editor reuses to avoid allocations.</summary>
 internal sealed class IndexScratch
 {
     public List<IndexKey> Before { get; } = [];

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Store.Internal;
 
-/// <summary>The kinds of stored objects and their names in messages.</summary>
+/// <summary>Maps stored object types to their kinds and display names.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ObjectKinds
 {
@@ -25,10 +25,10 @@ public static class ObjectKinds
         "volume",
     ];
 
-    /// <summary>Gets the word for a kind in messages.</summary>
+    /// <summary>Gets the display name for a kind.</summary>
     public static string Noun(ObjectKind kind) => Nouns[(int)kind];
 
-    /// <summary>Gets the kind of a message type.</summary>
+    /// <summary>Gets the kind that corresponds to a stored object type.</summary>
     public static ObjectKind Of<T>() => Cache<T>.Kind;
 
     private static ObjectKind Find(Type type) =>

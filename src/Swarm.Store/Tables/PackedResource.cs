@@ -8,8 +8,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Store.Tables;
 
 /// <summary>
-/// A resource without labels, as its table keeps it. A queue can have millions of resources, and the messages of each would be 16 objects.
-/// Immutable.
+/// A compact, immutable representation of an unlabeled resource. A queue can hold millions of resources, each of which would take 16 heap
+/// objects as a Protobuf message.
 /// </summary>
 internal sealed class PackedResource
 {
@@ -24,7 +24,9 @@ internal sealed class PackedResource
     private readonly long _createdAt;
     private readonly long _updatedAt;
 
-    /// <summary>Packs the usual parts of a resource. Other parts are lost, so compare the result of <see cref="Unpack"/>.</summary>
+    /// <summary>
+    /// Packs the commonly used fields and drops the rest. Callers must verify that the resource round-trips through <see cref="Unpack"/>.
+    /// </summary>
     public PackedResource(Resource resource, ResourceShape shape)
     {
         _shape = shape;
@@ -35,7 +37,7 @@ internal sealed class PackedResource
         _updatedAt = ToNanoseconds(resource.Meta?.UpdatedAt);
     }
 
-    /// <summary>Creates the messages. They share the bytes of the payload.</summary>
+    /// <summary>Rebuilds the resource message without copying the payload.</summary>
     public Resource Unpack(string id) =>
         new()
         {
@@ -62,7 +64,7 @@ internal sealed class PackedResource
         new() { Seconds = nanoseconds / NanosecondsPerSecond, Nanos = (int)(nanoseconds % NanosecondsPerSecond) };
 }
 
-/// <summary>The texts that many resources share.</summary>
-/// <param name="Kind">The name of their extension.</param>
-/// <param name="TypeUrl">The type of their payloads.</param>
+/// <summary>Strings shared by many packed resources.</summary>
+/// <param name="Kind">The extension name.</param>
+/// <param name="TypeUrl">The payload type URL.</param>
 internal sealed record ResourceShape(string Kind, string TypeUrl);

@@ -5,21 +5,21 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Store.Tables;
 
-/// <summary>Shares the equal parts of tasks, services and nodes in memory: specs, annotations, networks and ids.</summary>
+/// <summary>Deduplicates the specs, annotations, networks and IDs held by tasks, services and nodes to save memory.</summary>
 /// <remarks>
-/// On the leader, tasks share these parts from the start. Objects from the log or a snapshot have their own copies. This class replaces
-/// these copies with the parts that the state already contains. Not thread-safe.
+/// Tasks created on the leader already share these instances, but objects deserialized from the log or a snapshot carry separate copies.
+/// This class swaps those for the instances already in the store. It is not thread-safe.
 /// </remarks>
 internal sealed class SpecSharing
 {
     private const int MaxComparisons = 4096;
 
-    // The copies that were equal to a stored part. Many tasks of a log entry have the same copy.
+    // Caches successful comparisons, because many tasks in a log entry reference the same copy.
     private Dictionary<object, object>? _equal;
 
-    /// <summary>Returns the object, or an equal object that uses parts of the state.</summary>
+    /// <summary>Returns the object, or an equal one that reuses instances from the store.</summary>
     /// <param name="root">The state.</param>
-    /// <param name="old">The stored version of the object. Null for a new object.</param>
+    /// <param name="old">The stored version of the object, or null if it is new.</param>
     /// <param name="o">The object from the log or a snapshot.</param>
     public IStoreObject Share(StoreRoot root, IStoreObject? old, IStoreObject o) =>
         o switch
@@ -36,7 +36,7 @@ internal sealed class SpecSharing
             service?.PreviousSpecVersion is { } previous && previous.Equals(read.SpecVersion) ? service.PreviousSpec : service?.Spec;
         ClusterTask task = ShareNetworks(root, read.Networks) is { } networks ? read.WithNetworks(networks) : read.ShallowCopy();
 
-        // The keys of the tables keep the ids of the first version.
+        // Reuse the ID strings that the table keys already hold from the first version.
         task.Id = old?.Id ?? task.Id;
         task.ServiceId = service?.Id ?? task.ServiceId;
         task.NodeId = old?.NodeId == task.NodeId ? old.NodeId : root.Find(ObjectKind.Node, task.NodeId)?.Id ?? task.NodeId;
@@ -47,7 +47,7 @@ internal sealed class SpecSharing
         return task;
     }
 
-    // Each attachment contains the complete network, so that agents need no other object. Returns null if there is nothing to share.
+    // Each attachment embeds the whole network so that agents don't have to look it up. Returns null if there is nothing to share.
     private NetworkAttachment[]? ShareNetworks(StoreRoot root, RepeatedField<NetworkAttachment> attachments)
     {
         NetworkAttachment[]? shared = null;
@@ -69,7 +69,7 @@ internal sealed class SpecSharing
         return shared;
     }
 
-    // Returns the stored part if it is equal to the copy. Otherwise returns the copy.
+    // Prefers the stored instance when it equals the copy.
     private T? Select<T>(T? copy, T? stored)
         where T : class, IEquatable<T>
     {

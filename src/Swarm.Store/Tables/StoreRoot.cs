@@ -3,9 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Store.Tables;
 
-/// <summary>
-/// One state of the complete store: ten tables. Only the owner that created it can modify it. For all others it is immutable.
-/// </summary>
+/// <summary>A copy-on-write root holding all ten store tables. Only the owner that created it can mutate it.</summary>
 internal sealed class StoreRoot
 {
     private readonly object? _owner;
@@ -25,11 +23,11 @@ internal sealed class StoreRoot
 
     public StoreRoot Editable(object owner) => ReferenceEquals(_owner, owner) ? this : new(owner, [.. _tables]);
 
-    /// <summary>Gets a table that the owner can modify. Valid only on a root that the same owner created.</summary>
+    /// <summary>Gets a mutable table. The root must have been created by the same owner.</summary>
     public TableState EditableTable(ObjectKind kind, object owner) => _tables[(int)kind] = _tables[(int)kind].Editable(owner);
 }
 
-/// <summary>Creates new roots from existing roots. A frozen root never changes. The editor modifies other roots in place.</summary>
+/// <summary>Edits a root using copy-on-write: frozen roots are copied, and unfrozen ones are mutated in place.</summary>
 internal sealed class RootEditor
 {
     private readonly IndexScratch _scratch = new();
@@ -38,10 +36,10 @@ internal sealed class RootEditor
 
     public RootEditor(StoreRoot root) => _root = root;
 
-    /// <summary>Gets the current state. Later writes can modify it.</summary>
+    /// <summary>Gets the current state, which later writes may mutate.</summary>
     public StoreRoot Current => _root;
 
-    /// <summary>Gets the current state. Later writes do not modify it.</summary>
+    /// <summary>Returns an immutable snapshot of the current state.</summary>
     public StoreRoot Freeze()
     {
         _token = new();

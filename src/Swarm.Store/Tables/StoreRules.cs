@@ -7,13 +7,13 @@ using Swarm.Store.Internal;
 namespace Swarm.Store.Tables;
 
 /// <summary>
-/// The rules of the store for ids, unique names, resources and extensions. The leader and the followers check them for each write.
+/// Store constraints on IDs, unique names, resources and extensions, enforced on every write by both the leader and followers.
 /// </summary>
 internal static class StoreRules
 {
     /// <summary>
-    /// Whether two versions of an object have the same unique name, and two resources also the same kind. Then the order of the writes
-    /// between them does not matter.
+    /// Determines whether two versions of an object have the same unique name and, for resources, the same kind. If so, intervening writes
+    /// can be reordered safely.
     /// </summary>
     public static bool HasSameUniqueKey(IStoreObject a, IStoreObject b) =>
         string.Equals(TableSchema.Fold(a.Name), TableSchema.Fold(b.Name), StringComparison.Ordinal)
@@ -25,7 +25,7 @@ internal static class StoreRules
         CheckExtension(root, o);
     }
 
-    /// <summary>Checks the id and the name of a new object.</summary>
+    /// <summary>Checks that a new object has an ID and that neither its ID nor its name conflicts.</summary>
     public static void CheckIsNew(StoreRoot root, IStoreObject o)
     {
         if (o.Id.Length == 0)
@@ -41,7 +41,7 @@ internal static class StoreRules
         CheckName(root, o);
     }
 
-    /// <summary>Checks an update of a stored object.</summary>
+    /// <summary>Validates an update to a stored object.</summary>
     public static void CheckUpdate(StoreRoot root, IStoreObject old, IStoreObject o)
     {
         if (!HasSameUniqueKey(old, o))
@@ -52,7 +52,7 @@ internal static class StoreRules
         CheckExtension(root, o);
     }
 
-    /// <summary>Gets an object that must exist.</summary>
+    /// <summary>Gets an object, throwing if it does not exist.</summary>
     public static IStoreObject GetStored(StoreRoot root, ObjectKind kind, string id) =>
         root.Find(kind, id)
         ?? throw new SwarmException(SwarmErrorCode.NotFound, $"object does not exist: {ObjectKinds.Noun(kind)} with id {id}");

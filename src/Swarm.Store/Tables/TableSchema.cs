@@ -9,29 +9,30 @@ using Swarm.Store.Trees;
 namespace Swarm.Store.Tables;
 
 /// <summary>
-/// The schema of one table: whether names are unique, and its secondary indexes. The first index contains the names. For tasks it is empty.
+/// Describes a table's secondary indexes and whether its names are unique. The first index is always the name index, which is empty for
+/// tasks.
 /// </summary>
 internal sealed class TableSchema
 {
     public const int ByName = 0;
 
-    // Indexes of tasks. TaskByService also finds the tasks of one slot. TaskByNode also finds the tasks of one service on a node. It
-    // contains only tasks with a node, so that each new task is added once.
+    // Task indexes. TaskByService also serves lookups by slot, and TaskByNode serves lookups by node and service. TaskByNode omits
+    // unassigned tasks so that each new task is inserted only once.
     public const int TaskByService = 1;
     public const int TaskByNode = 2;
 
-    // Indexes of nodes. NodeByHostname finds a node by the owner of its host name, or by the name if no other node owns it.
+    // Node indexes. NodeByHostname is keyed by host name or, if another node owns that name, by the owner's ID.
     public const int NodeByRole = 1;
     public const int NodeByMembership = 2;
     public const int NodeByHostname = 3;
 
-    // Indexes of services.
+    // Service indexes.
     public const int ServiceByNetwork = 1;
     public const int ServiceBySecret = 2;
     public const int ServiceByConfig = 3;
     public const int ServiceByPublishedPort = 4;
 
-    // Indexes of resources.
+    // Resource indexes.
     public const int ResourceByKind = 1;
 
     private TableSchema(ObjectKind kind, bool uniqueNames, params IndexDefinition[] indexes)
@@ -41,7 +42,7 @@ internal sealed class TableSchema
         Indexes = indexes;
     }
 
-    /// <summary>Gets whether objects can be found by name. Tasks cannot, because an index of their names would need much memory.</summary>
+    /// <summary>Gets whether objects can be looked up by name. Tasks cannot, because the index would use too much memory.</summary>
     public bool HasNames => Kind != ObjectKind.Task;
 
     /// <summary>Gets the schemas of all ten tables, ordered by kind.</summary>
@@ -53,10 +54,10 @@ internal sealed class TableSchema
 
     public IReadOnlyList<IndexDefinition> Indexes { get; }
 
-    /// <summary>Converts a name to its form in the index.</summary>
+    /// <summary>Normalizes a name for case-insensitive indexing.</summary>
     public static string Fold(string name) => name.ToLowerInvariant();
 
-    /// <summary>Gets whether a resource needs no entry in the index of names, because its folded name is its id.</summary>
+    /// <summary>Determines whether a resource can be left out of the name index because its normalized name equals its ID.</summary>
     public static bool IsFoundById(IStoreObject resource) => resource.Name == resource.Id && Fold(resource.Id) == resource.Id;
 
     private static TableSchema[] CreateAll()
@@ -183,7 +184,7 @@ internal sealed class TableSchema
             )
         );
 
-    // These methods run for each write of a service. They use plain loops, because foreach creates an object for each list of a message.
+    // These methods run on every service write. They avoid foreach, which allocates an enumerator per repeated field.
     private static void AddNetworks(RepeatedField<NetworkAttachmentConfig>? networks, string id, List<IndexKey> keys)
     {
         for (int i = 0; i < networks?.Count; i++)
@@ -204,7 +205,7 @@ internal sealed class TableSchema
         }
     }
 
-    // A container spec has its own lists of secrets and configs. Other runtimes list them in the resource references.
+    // Container specs list secrets and configs directly; other runtimes use resource references.
     private static void AddReferences(TaskSpec? spec, ResourceType type, string id, List<IndexKey> keys)
     {
         if (spec is null)

@@ -5,7 +5,7 @@ using Swarm.Store.Trees;
 
 namespace Swarm.Store.Tables;
 
-/// <summary>The state of one table. Only the owner that created it can modify it. For all others it is immutable.</summary>
+/// <summary>A copy-on-write table. Only the owner that created it can mutate it.</summary>
 internal sealed class TableState
 {
     private const int MaxShapes = 64;
@@ -32,7 +32,7 @@ internal sealed class TableState
 
     public TableSchema Schema { get; }
 
-    /// <summary>Gets the objects. <see cref="Unpack"/> converts a value to its object.</summary>
+    /// <summary>Gets the stored values, which may be packed. Use <see cref="Unpack"/> to get the objects.</summary>
     public Tree<IdKey, object> Objects { get; private set; }
 
     public static IStoreObject Unpack(string id, object value) => value is PackedResource packed ? packed.Unpack(id) : (IStoreObject)value;
@@ -43,17 +43,15 @@ internal sealed class TableState
 
     public IStoreObject? Find(string id) => Objects.TryGet(new(id), out object? value) ? Unpack(id, value) : null;
 
-    /// <summary>
-    /// Finds the objects whose ids start with a prefix, in the order of the table. Call this method only if no owner can modify the table.
-    /// </summary>
+    /// <summary>Finds the objects whose IDs start with a prefix, in table order. The table must be frozen.</summary>
     /// <remarks>
-    /// The table is ordered by the ends of the ids, so the first search reads all objects. The second search in the same state groups the
-    /// objects by the first character of their ids. Then each search reads only one group. A client gets a list that is too large for one
-    /// response in many parts, with one search for each part.
+    /// The table is ordered by ID suffix, so a prefix search needs a full scan. Because clients page through large lists with one search
+    /// per page, the second search on a state groups the objects by the first character of their ID, and later searches scan only one
+    /// group.
     /// </remarks>
     public IEnumerable<IStoreObject> FindByIdPrefix(string prefix)
     {
-        // The groups would keep all resources unpacked.
+        // Don't group resources, because that would keep them all unpacked in memory.
         if (prefix.Length == 0 || Schema.Kind == ObjectKind.Resource)
         {
             return ReadAll(prefix);
@@ -69,7 +67,7 @@ internal sealed class TableState
         return candidates.Where(o => o.Id.StartsWith(prefix, StringComparison.Ordinal));
     }
 
-    /// <summary>Finds the object with a name. If several objects have the name, returns the object with the lowest id.</summary>
+    /// <summary>Finds an object by name. If several objects share the name, returns the one with the lowest ID.</summary>
     public IStoreObject? FindByName(string name)
     {
         string folded = TableSchema.Fold(name);
@@ -86,7 +84,7 @@ internal sealed class TableState
         return null;
     }
 
-    /// <summary>Finds the objects whose names start with a folded prefix, in the order of their names.</summary>
+    /// <summary>Finds the objects whose names start with a normalized prefix, in name order.</summary>
     public IEnumerable<IStoreObject> FindByNamePrefix(string prefix)
     {
         IEnumerable<IStoreObject> found = ReadNameIndex(prefix);
@@ -97,7 +95,7 @@ internal sealed class TableState
             : found;
     }
 
-    /// <summary>Reads the objects whose ids start with a prefix, in the order of the table.</summary>
+    /// <summary>Enumerates the objects whose IDs start with a prefix, in table order.</summary>
     public IEnumerable<IStoreObject> ReadAll(string prefix = "")
     {
         foreach ((IdKey key, object value) in Objects)
@@ -109,14 +107,14 @@ internal sealed class TableState
         }
     }
 
-    /// <summary>Adds or replaces an object. Removes the old object if there is no new one.</summary>
-    /// <remarks>After a write that packs, each read of a resource returns a new instance.</remarks>
+    /// <summary>Adds or replaces an object, or removes the old object if the new one is null.</summary>
+    /// <remarks>Once a resource is packed, each read returns a new instance.</remarks>
     public void Put(IStoreObject? old, IStoreObject? @new, bool packs, object owner, IndexScratch scratch)
     {
         object? value = @new;
         if (packs && @new is Resource resource && TryPack(resource) is { } packed)
         {
-            // The indexes keep the texts of this copy, which are shared.
+            // Index the round-tripped copy so that the keys reference the shared strings.
             (value, @new) = packed;
         }
 

@@ -6,12 +6,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Store;
 
-/// <summary>A log in memory that simulates the faults of a replicated log, for tests. The same seed causes the same faults.</summary>
+/// <summary>An in-memory test log that simulates replication faults. The same seed reproduces the same faults.</summary>
 /// <remarks>
-/// Commits are delayed. After some proposals, the log drops all proposals, and the leadership term ends. Some uncommitted entries still
-/// commit after that, before or after the next term starts. The other entries are lost, and new entries reuse their indexes. A new term can
-/// start with an entry of the log itself, as in Raft. It can also end before earlier entries are committed. Everything happens in the
-/// mailbox.
+/// Commits are delayed, and after a random number of proposals the log starts dropping them and loses leadership. Some uncommitted entries
+/// still commit, before or after the next term starts; the rest are lost and their indexes reused. As in Raft, a new term may begin with a
+/// no-op entry, and may end before earlier entries commit. All work runs on the mailbox.
 /// </remarks>
 internal sealed class FaultyProposer : IProposer, IDisposable
 {
@@ -34,9 +33,9 @@ internal sealed class FaultyProposer : IProposer, IDisposable
     private bool _disposed;
 
     /// <summary>Creates a log.</summary>
-    /// <param name="mailbox">The mailbox in which the log runs. Its clock measures the delays.</param>
-    /// <param name="seed">The seed of all faults and delays.</param>
-    /// <param name="options">The kinds and number of faults. By default, the default options.</param>
+    /// <param name="mailbox">The mailbox that runs the log and provides its clock.</param>
+    /// <param name="seed">The seed for faults and delays.</param>
+    /// <param name="options">The fault injection options, or null to use the defaults.</param>
     public FaultyProposer(Mailbox mailbox, ulong seed, FaultyProposerOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(mailbox);
@@ -87,10 +86,10 @@ internal sealed class FaultyProposer : IProposer, IDisposable
             }
         });
 
-    /// <summary>Ends the current leadership term immediately, as if another manager was elected.</summary>
+    /// <summary>Ends the current leadership term immediately, as if another manager had been elected.</summary>
     public void LoseLeadership() => _mailbox.Post(StopLeading);
 
-    /// <summary>Stops the log. It then reports no events.</summary>
+    /// <summary>Stops the log from reporting further events.</summary>
     public void Dispose()
     {
         _disposed = true;
@@ -156,7 +155,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         TermsEnded++;
         _listener!.StoppedLeading(_term);
 
-        // A log has no gaps. So only the first uncommitted entries can survive.
+        // A log has no gaps, so only a prefix of the uncommitted entries can survive.
         int survivors = _random.Next(_uncommitted.Count + 1);
         Appended[] doubtful = [.. _uncommitted];
         _uncommitted.Clear();
@@ -206,7 +205,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         InternalRaftRequest? request = next.Proposal?.Request;
         if (next.Proposal is not null && (next.Term != _term || !_leads))
         {
-            // The leadership term of this proposal has ended, so the entry is read back from the log.
+            // The proposal's term has ended, so simulate reading the entry back from the log.
             EntriesCommittedLate++;
             request = request is null ? null : InternalRaftRequest.Parser.ParseFrom(request.ToByteArray());
         }
@@ -241,7 +240,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
     {
         if (!_disposed && _events.TryPeek(out _, out var place))
         {
-            // Read the clock only once. A real clock advances between two reads, and the timer rejects negative times.
+            // Read the clock only once. It could advance between reads, producing a negative delay that the timer rejects.
             DateTimeOffset now = _mailbox.Time.GetUtcNow();
             TimeSpan wait = Max(place.Due, now) - now;
             _timer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(wait.TotalMilliseconds)), Timeout.InfiniteTimeSpan);
@@ -250,6 +249,6 @@ internal sealed class FaultyProposer : IProposer, IDisposable
 
     private static DateTimeOffset Max(DateTimeOffset a, DateTimeOffset b) => a > b ? a : b;
 
-    // An entry of the log. It has no proposal if the log itself added it.
+    // A log entry. Proposal is null for the no-op entry at the start of a term.
     private readonly record struct Appended(ulong Term, StoreProposal? Proposal);
 }

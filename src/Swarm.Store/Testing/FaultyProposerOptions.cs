@@ -1,29 +1,28 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store;
 
-/// <summary>Options for <see cref="FaultyProposer"/>: the kinds and number of faults.</summary>
+/// <summary>Fault injection options for <see cref="FaultyProposer"/>.</summary>
 internal sealed class FaultyProposerOptions
 {
-    /// <summary>Gets or sets the number of leadership terms that end with a fault. After them, the log has no faults.</summary>
-    /// <value>0 or more; default 5.</value>
+    /// <summary>Gets or sets how many leadership terms end in a fault before the log becomes reliable.</summary>
+    /// <value>Must not be negative. The default is 5.</value>
     public int FaultyTerms { get; set; } = 5;
 
     /// <summary>
-    /// Gets or sets the maximum number of proposals that a faulty term appends before it drops the others. Each term has a random number up
-    /// to this limit.
+    /// Gets or sets the upper bound on the random number of proposals a faulty term accepts before it starts dropping them.
     /// </summary>
-    /// <value>1 or more; default 8.</value>
+    /// <value>Must be at least 1. The default is 8.</value>
     public int MaxProposalsPerFaultyTerm { get; set; } = 8;
 
     /// <summary>
-    /// Gets or sets the maximum delay of commits. It is also the maximum time from the first dropped proposal to the end of the term, and
-    /// between two terms.
+    /// Gets or sets the maximum commit delay. This also bounds the gap between terms and the time from the first dropped proposal to loss
+    /// of leadership.
     /// </summary>
-    /// <value>Not negative; default 50 ms.</value>
+    /// <value>Must not be negative. The default is 50 ms.</value>
     public TimeSpan MaxDelay { get; set; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Checks the values of all options.</summary>
-    /// <exception cref="ArgumentException">A value is out of its range.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">A value is out of range.</exception>
     internal void Validate()
     {
         if (FaultyTerms < 0 || MaxProposalsPerFaultyTerm < 1 || MaxDelay < TimeSpan.Zero)

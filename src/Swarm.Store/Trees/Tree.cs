@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store.Trees;
 
-/// <summary>
-/// A persistent B+-tree: a write does not change the tree. It returns a new tree that shares all unmodified nodes with the old tree.
-/// </summary>
+/// <summary>A persistent B+-tree. Each write returns a new tree that shares its unmodified nodes with the original.</summary>
 /// <remarks>
-/// Sources: Bayer and McCreight 1972; Comer, "The Ubiquitous B-Tree", 1979; path copying as in Driscoll et al., "Making Data Structures
-/// Persistent", 1989. Each node has the token of the owner that created it. This owner modifies the node in place, so a series of writes
-/// copies each node only once. To keep a tree unchanged, use a new token for later writes. The default value is the empty tree. All threads
-/// can read at the same time. Only one thread at a time can write with the same token.
+/// Each node records the owner token it was created with. Writes with that token mutate it in place, so a batch of writes copies each node
+/// only once; switch to a new token to freeze the tree. Concurrent reads are safe, but only one thread at a time may write with a given
+/// token. The default value is an empty tree. Sources: Bayer and McCreight 1972; Comer, "The Ubiquitous B-Tree", 1979; path copying as in
+/// Driscoll et al., "Making Data Structures Persistent", 1989.
 /// </remarks>
 internal readonly partial struct Tree<TKey, TValue>
     where TKey : struct, ITreeKey<TKey>
@@ -23,7 +21,7 @@ internal readonly partial struct Tree<TKey, TValue>
 
     public int Count { get; }
 
-    /// <summary>The highest node. Null if the tree is empty.</summary>
+    /// <summary>The root node, or null if the tree is empty.</summary>
     public TreeNode<TKey, TValue>? Root => _root;
 
     public bool TryGet(in TKey key, [System.Diagnostics.CodeAnalysis.MaybeNullWhen(false)] out TValue value)
@@ -88,10 +86,10 @@ internal readonly partial struct Tree<TKey, TValue>
     /// <summary>Enumerates all entries in order.</summary>
     public Enumerator GetEnumerator() => new(_root, default, hasStart: false);
 
-    /// <summary>Gets the entries from a key on, including this key, in order.</summary>
+    /// <summary>Gets the entries at or after the given key, in order.</summary>
     public Range From(in TKey key) => new(_root, key);
 
-    // The node must be editable. If it becomes full, its last entries move to a new node, which is returned.
+    // The node must be editable. If it fills up, it is split and the new right sibling is returned.
     private static TreeNode<TKey, TValue>? Insert(TreeNode<TKey, TValue> node, in TKey key, TValue value, object owner, ref bool added)
     {
         int at;
@@ -117,7 +115,7 @@ internal readonly partial struct Tree<TKey, TValue>
                 return null;
             }
 
-            // The key of a child is a lower bound of all keys below it. The first key of the new node is such a bound.
+            // A separator must be a lower bound for its subtree, so use the new node's first key.
             node.InsertAt(++at, right.Keys[0], default!, right);
         }
 
@@ -127,12 +125,12 @@ internal readonly partial struct Tree<TKey, TValue>
             return null;
         }
 
-        // Ascending keys are always added at the end. Then this node gets no more entries, so it keeps most of them.
+        // With ascending inserts the left node never grows again, so leave it mostly full.
         bool isAscending = at == Capacity - 1;
         return node.Split(isAscending ? Capacity - TreeNode<TKey, TValue>.MinItems : Capacity / 2, owner);
     }
 
-    // The node must be editable, and the key must exist below it.
+    // The node must be editable, and the key must exist in its subtree.
     private static void Delete(TreeNode<TKey, TValue> node, in TKey key, object owner)
     {
         if (node.IsLeaf)
@@ -151,7 +149,7 @@ internal readonly partial struct Tree<TKey, TValue>
         }
     }
 
-    // Merges child i with its right neighbour, or distributes the entries of both evenly.
+    // Merges child i with its right sibling, or redistributes their entries evenly.
     private static void Rebalance(TreeNode<TKey, TValue> node, int i, object owner)
     {
         TreeNode<TKey, TValue> left = node.Children![i].Editable(owner);
@@ -188,7 +186,7 @@ internal readonly partial struct Tree<TKey, TValue>
         node.ReplaceKey(i + 1, right.Keys[0]);
     }
 
-    /// <summary>The entries from a key on. Enumerate them with <c>foreach</c>.</summary>
+    /// <summary>A range of entries starting at a key, for use with <c>foreach</c>.</summary>
     public readonly struct Range
     {
         private readonly TreeNode<TKey, TValue>? _root;
@@ -204,8 +202,7 @@ internal readonly partial struct Tree<TKey, TValue>
     }
 
     /// <summary>
-    /// Enumerates the leaves. At the end of a leaf, it searches the next key from the root. This costs one lookup per leaf, but needs no
-    /// stack.
+    /// Enumerates entries leaf by leaf, seeking from the root to find each next leaf. This costs one lookup per leaf but needs no stack.
     /// </summary>
     public struct Enumerator
     {
@@ -265,7 +262,7 @@ internal readonly partial struct Tree<TKey, TValue>
             return node;
         }
 
-        // Moves to the first key that is not lower than the given key. With "after", moves to the first key that is higher.
+        // Moves to the first key at or after the given key, or strictly after it if "after" is set.
         private void Seek(in TKey key, bool after)
         {
             TreeNode<TKey, TValue>? node = _root;

@@ -5,8 +5,8 @@ namespace Swarm.Store.Trees;
 internal static class TreeComparison
 {
     /// <summary>
-    /// Finds the keys with different values, in order. Skips the nodes that both trees share. So the time depends on the number of changed
-    /// nodes, not on the size of the trees.
+    /// Finds the keys whose values differ, in order. Shared nodes are skipped, so the cost depends on the number of changed nodes rather
+    /// than the tree size.
     /// </summary>
     public static IEnumerable<TreeDifference<TKey, TValue>> Compare<TKey, TValue>(Tree<TKey, TValue> before, Tree<TKey, TValue> after)
         where TKey : struct, ITreeKey<TKey>
@@ -23,8 +23,8 @@ internal static class TreeComparison
                 continue;
             }
 
-            // The cursor with the lower position goes on, until both are at the same key. A subtree is entered as late as possible, because
-            // the other tree can contain the same subtree at a later position.
+            // Advance whichever cursor is behind until both reach the same key. Descend as late as possible, because the other cursor may
+            // yet reach the same shared subtree.
             int order = old.CompareTo(current);
             if (TryEnter(old, current, order))
             {
@@ -50,8 +50,8 @@ internal static class TreeComparison
         }
     }
 
-    // Enters the subtree at the lower position. At equal positions, enters the higher subtree, or both. Returns false if the next step is
-    // to read entries.
+    // Descends with the cursor that is behind. On a tie, descends into the taller subtree, or both if their heights match. Returns false if
+    // entries should be compared next.
     private static bool TryEnter<TKey, TValue>(TreeCursor<TKey, TValue> old, TreeCursor<TKey, TValue> current, int order)
         where TKey : struct, ITreeKey<TKey>
     {
@@ -72,8 +72,8 @@ internal static class TreeComparison
 }
 
 /// <summary>A key with different values in two trees.</summary>
-/// <param name="Before">The value in the first tree. Null if the first tree does not contain the key.</param>
-/// <param name="After">The value in the second tree. Null if the second tree does not contain the key.</param>
+/// <param name="Before">The value in the first tree, or null if the key is absent.</param>
+/// <param name="After">The value in the second tree, or null if the key is absent.</param>
 internal readonly record struct TreeDifference<TKey, TValue>(TKey Key, TValue? Before, TValue? After)
     where TKey : struct, ITreeKey<TKey>
     where TValue : class;

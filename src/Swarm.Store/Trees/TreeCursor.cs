@@ -2,17 +2,16 @@
 namespace Swarm.Store.Trees;
 
 /// <summary>
-/// Moves through a tree in the order of its keys. The cursor stops at each subtree before it enters the subtree. So the caller can skip
-/// subtrees. Not thread-safe.
+/// Traverses a tree in key order, pausing before each subtree so that the caller can skip it. This type is not thread-safe.
 /// </summary>
 internal sealed class TreeCursor<TKey, TValue>
     where TKey : struct, ITreeKey<TKey>
 {
-    // The nodes that the cursor has entered, and its position in each of them.
+    // The path from the root, with the cursor's position in each node.
     private readonly Stack<(TreeNode<TKey, TValue> Node, int At)> _path = new();
     private readonly int _levels;
 
-    // The key of the current entry, or a lower bound of all keys in the current subtree. The lower bound is not always known.
+    // The current entry's key, or the current subtree's lower bound if known.
     private TKey _key;
     private bool _hasKey;
 
@@ -30,10 +29,10 @@ internal sealed class TreeCursor<TKey, TValue>
     /// <summary>Whether the cursor has passed the last entry.</summary>
     public bool IsAtEnd { get; private set; }
 
-    /// <summary>The current subtree. Null if the cursor is at an entry or at the end.</summary>
+    /// <summary>The current subtree, or null if the cursor is at an entry or at the end.</summary>
     public TreeNode<TKey, TValue>? Subtree { get; private set; }
 
-    /// <summary>The number of levels in the current subtree. 0 for an entry.</summary>
+    /// <summary>The height of the current subtree, or 0 at an entry.</summary>
     public int Height => _levels - _path.Count;
 
     /// <summary>The key of the current entry. Valid only at an entry.</summary>
@@ -90,7 +89,7 @@ internal sealed class TreeCursor<TKey, TValue>
         _path.Push((node, at));
         Subtree = node.IsLeaf ? null : node.Children![at];
 
-        // A branch does not have a valid key for its first child. The lower bound of the branch also applies to this child.
+        // A branch has no valid key for its first child, which inherits the branch's lower bound instead.
         if (node.IsLeaf || at > 0)
         {
             _key = node.Keys[at];

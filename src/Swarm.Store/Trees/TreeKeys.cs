@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store.Trees;
 
-/// <summary>A key of a <see cref="Tree{TKey, TValue}"/>. Keys are structs, so that the compiler can inline the comparison.</summary>
+/// <summary>A <see cref="Tree{TKey, TValue}"/> key. Keys are structs so that the JIT can inline comparisons.</summary>
 internal interface ITreeKey<TSelf>
     where TSelf : struct, ITreeKey<TSelf>
 {
     static abstract int Compare(in TSelf a, in TSelf b);
 }
 
-/// <summary>The key of a table: an id.</summary>
+/// <summary>A table's primary key, wrapping an object ID.</summary>
 /// <remarks>
-/// Ids are compared by their last 8 characters first, then completely. The store creates ids with ascending ends, so new objects are side
-/// by side in the tree. They share nodes, and a log entry copies few nodes. The key contains these characters as a number. So most
-/// comparisons do not read the text of the id, which can be anywhere in memory.
+/// IDs are ordered by their last 8 characters, then by the full string. Generated IDs have ascending suffixes, so new objects are adjacent
+/// in the tree and a log entry copies few nodes. The suffix is stored inline as an integer, which lets most comparisons avoid dereferencing
+/// the string.
 /// </remarks>
 internal readonly record struct IdKey : ITreeKey<IdKey>
 {
@@ -28,12 +28,12 @@ internal readonly record struct IdKey : ITreeKey<IdKey>
 
     public string Id { get; }
 
-    /// <summary>Gets the last characters as a number. An index that contains this number has the order of the table.</summary>
+    /// <summary>Gets the ID suffix as an integer. Including it in an index key makes the index sort in table order.</summary>
     public ulong End => _end;
 
     public static int Compare(in IdKey a, in IdKey b) => a._end != b._end ? a._end.CompareTo(b._end) : string.CompareOrdinal(a.Id, b.Id);
 
-    // Ids contain only ASCII characters, so each character needs one byte. The number has the same order as the text.
+    // IDs are ASCII, so packing one byte per character preserves string order.
     private static ulong EndOf(string id)
     {
         ulong end = 0;
@@ -47,8 +47,8 @@ internal readonly record struct IdKey : ITreeKey<IdKey>
 }
 
 /// <summary>
-/// The key of all secondary indexes: two texts and a number for the lookup, then the id of the object. Texts are compared ordinally. An
-/// index that needs fewer parts leaves the others empty.
+/// A secondary index key: two strings and a number to search on, followed by the object ID. Strings are compared ordinally, and unused
+/// parts are left empty.
 /// </summary>
 internal readonly record struct IndexKey(string First, string Second, ulong Number, string Id) : ITreeKey<IndexKey>
 {
@@ -71,7 +71,7 @@ internal readonly record struct IndexKey(string First, string Second, ulong Numb
         return order != 0 ? order : string.CompareOrdinal(a.Id, b.Id);
     }
 
-    // The tasks of a service have the same string as their service id.
+    // Fast path: a service's tasks share one service ID string instance.
     private static int Compare(string a, string b) => ReferenceEquals(a, b) ? 0 : string.CompareOrdinal(a, b);
 }
 

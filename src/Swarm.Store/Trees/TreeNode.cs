@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store.Trees;
 
-/// <summary>A node of a <see cref="Tree{TKey, TValue}"/>. A leaf has a value for each key. A branch has a child for each key.</summary>
+/// <summary>A <see cref="Tree{TKey, TValue}"/> node. Leaves hold one value per key, and branches hold one child per key.</summary>
 /// <remarks>
-/// In a branch, key i is higher than all keys below child i-1, and not higher than any key below child i. Lookups ignore key 0. In the
-/// first branch of a parent, key 0 can have any value. In the other branches, it equals the key that the parent has for the branch. So two
-/// branches can be merged without changes. A copy of a node shares the keys of the node until one of them changes its keys. Most writes
-/// replace only a value or a child, so most keys are never copied.
+/// In a branch, key i is greater than every key under child i-1 and less than or equal to every key under child i. Lookups ignore key 0. It
+/// is arbitrary in a parent's first child and otherwise equals the parent's separator, so branches can be merged without fixing up keys.
+/// The key array is copy-on-write, because most writes replace only a value or a child.
 /// </remarks>
 internal sealed class TreeNode<TKey, TValue>
     where TKey : struct, ITreeKey<TKey>
@@ -14,7 +13,7 @@ internal sealed class TreeNode<TKey, TValue>
     public const int Capacity = 32;
     public const int MinItems = Capacity / 4;
 
-    // The token of the owner that created this node. Only this owner can modify the node.
+    // Only the holder of this token may mutate the node in place.
     private readonly object _owner;
 
     private TKey[] _keys;
@@ -54,10 +53,12 @@ internal sealed class TreeNode<TKey, TValue>
 
     public bool IsLeaf => Values is not null;
 
-    /// <summary>Returns this node if the owner created it. Otherwise returns a copy that the owner can modify.</summary>
+    /// <summary>Returns this node if it belongs to the owner, or a mutable copy otherwise.</summary>
     public TreeNode<TKey, TValue> Editable(object owner) => ReferenceEquals(_owner, owner) ? this : new(owner, this);
 
-    /// <summary>In a leaf: finds the position of the first key that is not lower than the given key, and whether both are equal.</summary>
+    /// <summary>
+    /// Searches a leaf for the first key greater than or equal to the given key, and reports whether it is an exact match.
+    /// </summary>
     public int Search(in TKey key, out bool found)
     {
         int low = 0;
@@ -86,7 +87,7 @@ internal sealed class TreeNode<TKey, TValue>
         return low;
     }
 
-    /// <summary>In a branch: finds the child that contains the key or would contain it.</summary>
+    /// <summary>Searches a branch for the child whose range covers the key.</summary>
     public int ChildOf(in TKey key)
     {
         int low = 1;
@@ -163,7 +164,7 @@ internal sealed class TreeNode<TKey, TValue>
         Count += length;
     }
 
-    /// <summary>Keeps some entries, and moves the others to a new node on the right.</summary>
+    /// <summary>Keeps the leading entries and moves the rest to a new right sibling.</summary>
     public TreeNode<TKey, TValue> Split(int keep, object owner)
     {
         var right = new TreeNode<TKey, TValue>(owner, IsLeaf);

@@ -5,24 +5,24 @@ using Swarm.Store.Tables;
 namespace Swarm.Store.Writer;
 
 /// <summary>
-/// Records the changes of one transaction, in order. Joins the changes of one object where this cannot affect other objects: the object
-/// must keep its unique name, and a resource also its kind.
+/// Records a transaction's changes in order. Changes to the same object are coalesced when that cannot affect other objects, that is, when
+/// its unique name and resource kind are unchanged.
 /// </summary>
 internal sealed class ChangeRecorder
 {
-    // Most transactions have few changes. Up to this number, a search through the list is faster than a dictionary.
+    // Most transactions are small. Up to this size, a linear search is faster than a dictionary.
     private const int MaxSearched = 8;
 
-    // To clear a dictionary takes time in proportion to its capacity. So a large dictionary would slow down later transactions.
+    // Clearing a dictionary is O(capacity), so reusing a large one would slow down later transactions.
     private const int MaxKept = 1_000;
 
     private readonly List<StoreChange?> _changes = [];
     private readonly List<StoreChange> _taken = [];
 
-    // The position of the last change of each object. Empty if there are few changes.
+    // The position of each object's last change. Populated only once there are more than MaxSearched changes.
     private Dictionary<(ObjectKind Kind, string Id), int> _last = [];
 
-    /// <summary>The number of changes after joining.</summary>
+    /// <summary>The number of changes after coalescing.</summary>
     public int Count { get; private set; }
 
     public void Add(in StoreChange change)
@@ -34,7 +34,7 @@ internal sealed class ChangeRecorder
         }
     }
 
-    /// <summary>Returns the recorded changes until the next call, and starts again.</summary>
+    /// <summary>Returns the recorded changes and resets the recorder. The list is valid until the next call.</summary>
     public List<StoreChange> Take()
     {
         _taken.Clear();
@@ -105,7 +105,7 @@ internal sealed class ChangeRecorder
                 _changes[at] = before with { New = change.New };
                 return true;
 
-            // Do not join the changes of an extension: resources that were written in between may have needed it.
+            // Don't coalesce an extension's removal, because resources written in between may depend on it.
             case (ChangeAction.Create, ChangeAction.Remove) when change.Subject.Kind != ObjectKind.Extension:
                 Delete(at);
                 return true;

@@ -5,13 +5,13 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>Runs one controller during one leadership term. Holds its timers, its write budget and its random number streams.</summary>
+/// <summary>Hosts a controller for one leadership term, along with its timers, write budget and random number streams.</summary>
 internal sealed class ControllerSlot : IControllerContext, IControllerInitContext
 {
-    // Half of an entry of the default size. So the next controllers write to the same entry, and the log contains a new task only once.
+    // Half the default entry size. This leaves room for later controllers in the same entry, so a new task is logged only once.
     private const int MaxBytesPerRun = 512 * 1024;
 
-    // The maximum number of skipped objects to remember. They are remembered so that each object is logged only once.
+    // Bounds the set of skipped objects, which is kept to avoid logging the same failure repeatedly.
     private const int MaxSkipped = 1000;
 
     private readonly IController _controller;
@@ -49,7 +49,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
     public IReadOnlyList<string> DueTimers { get; private set; } = [];
 
-    // Most controllers need no random numbers.
+    // Created lazily, since most controllers don't use it.
     public SeededRandom Random => _random ??= _stream.Open();
 
     public DateTimeOffset? NextTimer => _timers.Next;
@@ -59,7 +59,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
     public bool HasWork(DateTimeOffset now) => _changed || _hasMoreWork || _timers.Next <= now;
 
-    /// <summary>Whether the controller has work to do before the next change or timer.</summary>
+    /// <summary>Whether the controller has pending work, ignoring timers.</summary>
     public bool IsBusy => _changed || _hasMoreWork;
 
     public void Wake() => _changed = true;
@@ -91,12 +91,11 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
         }
         catch (Exception e) when (TrySkip(change.Subject, e))
         {
-            // The controller's data about this object can be wrong until the object changes. The controller can still process all other
-            // objects.
+            // The controller's data for this object may be stale until it next changes, but other objects can still be processed.
         }
     }
 
-    /// <summary>Takes the first warning of the last run. Null if there is none.</summary>
+    /// <summary>Returns and clears the first warning from the last run, if any.</summary>
     public string? TakeWarning()
     {
         string? warning = _warning;
@@ -105,9 +104,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
     }
 
     /// <summary>Runs the controller once.</summary>
-    /// <returns>
-    /// The error to log: the exception that ended this run, or the first error that the controller reported. Null if there is none.
-    /// </returns>
+    /// <returns>The exception that aborted the run, the first error the controller reported, or null if there is nothing to log.</returns>
     public SwarmException? Reconcile(DateTimeOffset now, TimeSpan drift)
     {
         Time = Time with { Now = now, Drift = drift };
@@ -224,9 +221,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
     private static bool IsDefect(Exception e) => e is not (SwarmException or ControllerFailedException or StoreInvariantException);
 }
 
-/// <summary>
-/// The timers of one controller, ordered by due time. Timers with the same due time keep the order in which they were set.
-/// </summary>
+/// <summary>A controller's timers, ordered by due time and then by the order in which they were set.</summary>
 internal sealed class TimerSet
 {
     private readonly SortedSet<(DateTimeOffset Due, long Number, string Key)> _byDue = [];
@@ -276,21 +271,19 @@ internal sealed class TimerSet
     }
 }
 
-/// <summary>A controller threw an unexpected exception. Its derived data can be wrong, so the leadership term ends.</summary>
+/// <summary>Wraps an unexpected controller exception. The controller's derived data may be corrupt, so the leader steps down.</summary>
 internal sealed class ControllerFailedException(string controller, Exception cause)
     : Exception($"controller {controller} failed: {cause.Message}", cause);
 
-/// <summary>
-/// Observes the controllers for metrics. The state machine calls these methods, but its decisions never depend on them.
-/// </summary>
+/// <summary>Observes controllers for metrics. Observers never influence the state machine's decisions.</summary>
 internal interface IControllerObserver
 {
-    /// <summary>A controller starts to run.</summary>
+    /// <summary>Called before a controller runs.</summary>
     void Started();
 
-    /// <summary>The controller has ended its run.</summary>
+    /// <summary>Called after a controller runs.</summary>
     void Ended(string controller);
 
-    /// <summary>A controller counted an event. See <see cref="IControllerContext.CountEvent"/>.</summary>
+    /// <summary>Called when a controller counts an event with <see cref="IControllerContext.CountEvent"/>.</summary>
     void Counted(string controller, string name);
 }

@@ -7,14 +7,14 @@ using Swarm.Core;
 
 namespace Swarm.Store.Internal;
 
-/// <summary>Converts changes to the actions of a log entry.</summary>
+/// <summary>Converts store changes to log entry actions.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class EntryActions
 {
-    /// <summary>The maximum size of an entry without actions, in bytes: the tag and value of its id.</summary>
+    /// <summary>The maximum size of an empty entry, in bytes: the tag and value of its ID field.</summary>
     internal const int EntryOverhead = 11;
 
-    /// <summary>Creates the action that repeats a change. An action that removes an object contains only the object's id.</summary>
+    /// <summary>Creates the action that replays a change. A remove action carries only the object ID.</summary>
     internal static StoreAction ToAction(in StoreChange change)
     {
         StoreActionKind kind = change.Action switch
@@ -81,17 +81,19 @@ public static class EntryActions
             ),
         };
 
-    /// <summary>Gets the size of the action of a change within an entry, in bytes. Does not create the action.</summary>
+    /// <summary>Computes the serialized size of a change's action, in bytes, without creating the action.</summary>
     internal static int SizeInEntry(in StoreChange change, SharedTaskFields shared)
     {
-        // A removed object is a message with only an id.
+        // A removed object is serialized with only its ID.
         int target = change.New is { } o ? shared.SizeOf(o) : 1 + CodedOutputStream.ComputeStringSize(change.Subject.Id);
         return SizeOfField(SizeOfAction(target));
     }
 
-    /// <summary>Gets the size of an action from the size of its object. The kind of the action is a field with two bytes.</summary>
+    /// <summary>Computes an action's size from its object's size. The action kind field takes two bytes.</summary>
     public static int SizeOfAction(int target) => 2 + SizeOfField(target);
 
-    /// <summary>Gets the size of a field with a message: the tag, the length and the content. A number below 16 gives a tag of one byte.</summary>
+    /// <summary>
+    /// Computes the size of an embedded message field: tag, length and content. Assumes a one-byte tag (a field number below 16).
+    /// </summary>
     public static int SizeOfField(int message) => 1 + CodedOutputStream.ComputeLengthSize(message) + message;
 }

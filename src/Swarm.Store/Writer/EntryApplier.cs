@@ -6,17 +6,14 @@ using Swarm.Store.Tables;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>
-/// Applies a log entry in the same way on all managers. It checks only the rules of the store. If one action fails, the entry has no
-/// effect.
-/// </summary>
+/// <summary>Applies a log entry atomically and identically on every manager, checking only the store's constraints.</summary>
 internal static class EntryApplier
 {
     /// <summary>Applies an entry.</summary>
     /// <param name="root">The state before the entry.</param>
     /// <param name="request">The entry. Its objects become part of the state.</param>
-    /// <param name="changes">The changes, in order. Empty if the entry had no effect.</param>
-    /// <param name="error">The reason why the entry had no effect. Null if the entry was applied.</param>
+    /// <param name="changes">The changes in order, or an empty list if the entry was rejected.</param>
+    /// <param name="error">The reason the entry was rejected, or null if it was applied.</param>
     /// <returns>The state after the entry.</returns>
     public static StoreRoot Apply(StoreRoot root, InternalRaftRequest request, out List<StoreChange> changes, out string? error)
     {

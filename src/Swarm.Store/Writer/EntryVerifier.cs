@@ -7,10 +7,10 @@ using Swarm.Store.Trees;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>For tests: compares the states of the leader and a follower after the same entry.</summary>
+/// <summary>Verifies in tests that an entry produces the same state on the leader and on a follower.</summary>
 internal static class EntryVerifier
 {
-    /// <summary>Throws if a follower that reads the serialised entry gets another state.</summary>
+    /// <summary>Throws if a follower applying the serialized entry would diverge from the leader.</summary>
     public static void Verify(StoreRoot before, InternalRaftRequest request, StoreRoot after, int maxBytes)
     {
         byte[] bytes = request.ToByteArray();
@@ -31,7 +31,7 @@ internal static class EntryVerifier
         }
     }
 
-    /// <summary>Finds the first difference between two states, including their indexes. Null if the states are equal.</summary>
+    /// <summary>Describes the first difference between two states, including their indexes, or returns null if they are equal.</summary>
     public static string? Difference(StoreRoot a, StoreRoot b)
     {
         foreach (TableSchema schema in TableSchema.All)
@@ -85,5 +85,5 @@ internal static class EntryVerifier
     }
 }
 
-/// <summary>The store has a defect, or a stored object was modified. Do not catch this exception: the program must end.</summary>
+/// <summary>Indicates a bug in the store or a mutated stored object. This exception is fatal and must not be caught.</summary>
 internal sealed class StoreInvariantException(string message) : Exception(message);

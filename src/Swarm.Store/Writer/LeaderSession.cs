@@ -8,8 +8,8 @@ using Swarm.Store.Tables;
 namespace Swarm.Store.Writer;
 
 /// <summary>
-/// The data that exists only while this manager leads: Head, the current entry, the entries in flight, the controllers and their timers.
-/// The writer discards it when the leadership term ends.
+/// Leader-only state: Head, the entry being built, in-flight entries, and the controllers and their timers. Discarded when the leadership
+/// term ends.
 /// </summary>
 internal sealed class LeaderSession
 {
@@ -53,14 +53,14 @@ internal sealed class LeaderSession
 
     public IStoreReader Head => _head;
 
-    /// <summary>The bytes that were added to all entries. A change that was joined with an earlier change adds only the difference.</summary>
+    /// <summary>The total bytes added across all entries. A coalesced change counts only its difference in size.</summary>
     public long AddedBytes { get; private set; }
 
     public bool IsDraining { get; private set; }
 
     public bool HasEntriesInFlight => _inFlight.Count > 0;
 
-    // When no more entries can be proposed, the next turn waits for commits, not for timers.
+    // Ignore timers while nothing can be proposed, since the next turn has to wait for a commit.
     public DateTimeOffset? NextTimer
     {
         get
@@ -78,15 +78,15 @@ internal sealed class LeaderSession
         }
     }
 
-    /// <summary>Whether only a command or a timer can cause new writes.</summary>
+    /// <summary>Whether the session has nothing to do until a command arrives or a timer fires.</summary>
     public bool IsIdle => !_inTurn && _inFlight.Count == 0 && !_controllers.Exists(c => c.IsBusy);
 
     private bool IsFull => _inFlight.Count >= Options.MaxEntriesInFlight;
 
-    /// <summary>Creates the controllers. After a step of the clock, they replace the controllers whose timers are now wrong.</summary>
+    /// <summary>Creates the controllers, or recreates them after a clock jump has invalidated their timers.</summary>
     public void Start(IReadOnlyList<Func<IController>> controllers, DateTimeOffset now, TimeSpan step = default)
     {
-        // With the same seed, the new controllers would create the same ids again.
+        // Vary the seed, or recreated controllers would generate duplicate IDs.
         ulong seed = _seed + _starts++;
         DisposeControllers();
         _nextController = 0;
@@ -113,7 +113,7 @@ internal sealed class LeaderSession
     public bool HasWork(bool hasCommands, DateTimeOffset now) =>
         !IsDraining && !IsFull && (_inTurn || hasCommands || ControllersHaveWork(now));
 
-    /// <summary>Runs a turn, or continues a turn that stopped because too many entries were in flight.</summary>
+    /// <summary>Runs a turn, or resumes one that was suspended by the in-flight entry limit.</summary>
     public void RunTurn(Queue<WriterCommand> commands, DateTimeOffset now, TimeSpan drift)
     {
         if (!_inTurn)
@@ -135,7 +135,7 @@ internal sealed class LeaderSession
             commands.Dequeue();
         }
 
-        // Commands that arrive while this turn is interrupted belong to the next turn.
+        // Commands that arrive while this turn is suspended wait for the next turn.
         _commandsLeft = 0;
         while (_nextController < _controllers.Count)
         {
@@ -154,9 +154,9 @@ internal sealed class LeaderSession
     }
 
     /// <summary>Runs a transaction and adds its changes to the current entry.</summary>
-    /// <param name="random">The random numbers of the transaction.</param>
-    /// <param name="command">The command that the transaction belongs to. Null for a controller.</param>
-    /// <returns>The number of changes. Null if the transaction must wait for entries in flight. Then nothing was written.</returns>
+    /// <param name="random">The transaction's random number stream.</param>
+    /// <param name="command">The originating command, or null for a controller transaction.</param>
+    /// <returns>The number of changes, or null if the transaction was rolled back and must wait for in-flight entries.</returns>
     /// <exception cref="SwarmException">The transaction failed or is too large for an entry. Nothing was written.</exception>
     public int? TryUpdate(Action<IStoreTransaction> update, RandomStream random, WriterCommand? command)
     {
@@ -194,8 +194,8 @@ internal sealed class LeaderSession
         }
     }
 
-    /// <summary>Processes the next committed entry of the log.</summary>
-    /// <returns>The entry, if it is the next entry that this session proposed. Otherwise null.</returns>
+    /// <summary>Processes the next committed log entry.</summary>
+    /// <returns>The entry if it is this session's oldest in-flight proposal; otherwise, null.</returns>
     public PendingEntry? Commit(ulong index, ulong term)
     {
         if (term != Term || !_inFlight.TryPeek(out PendingEntry? entry) || entry.Index != index)
@@ -222,7 +222,7 @@ internal sealed class LeaderSession
         _entry.Replies.Clear();
     }
 
-    /// <summary>Fails all commands that still wait for a result, and disposes the controllers.</summary>
+    /// <summary>Fails all pending commands and disposes the controllers.</summary>
     public void End()
     {
         DisposeControllers();
@@ -266,7 +266,7 @@ internal sealed class LeaderSession
 
     private List<StoreChange> RunUpdate(Action<IStoreTransaction> update, RandomStream random, bool isController)
     {
-        // A controller creates new objects for each transaction. A user can submit the same objects again in another command.
+        // Controllers create fresh objects per transaction, so their tasks need no copying. A user might resubmit the same objects.
         _head.BeginUpdate(_now, random, keepsTasks: isController);
         try
         {
@@ -312,8 +312,7 @@ internal sealed class LeaderSession
             return AppendExternalEntry(command, payload);
         }
 
-        // The stream depends on the number of accepted commands. So a rejected command does not change the random numbers of later
-        // commands.
+        // Count only accepted commands, so that a rejection doesn't change the random numbers that later commands get.
         var random = new RandomStream(_seed, _commandNumber);
         try
         {
@@ -375,8 +374,7 @@ internal sealed class LeaderSession
         }
     }
 
-    // A reply waits for the last entry that it can depend on. This is the current entry if it has changes, otherwise the last entry in
-    // flight.
+    // Hold the reply until the last entry it may depend on commits: the current entry if it has changes, otherwise the last one in flight.
     private void AddReply(PendingReply reply)
     {
         if (_entry.HasChanges)
@@ -417,10 +415,12 @@ internal sealed class LeaderSession
         return true;
     }
 
-    /// <summary>Counts an event of a controller, for metrics.</summary>
+    /// <summary>Records a controller event in the metrics.</summary>
     public void CountEvent(string controller, string name) => _observer.Counted(controller, name);
 
-    /// <summary>Logs an event that is not an error of a controller, after the commit of what has led to it. A former leader logs nothing.</summary>
+    /// <summary>
+    /// Logs a non-error controller event once the changes that led to it commit. The message is dropped if leadership is lost first.
+    /// </summary>
     public void Log(string message)
     {
         PendingEntry? cause = _entry.HasChanges ? _entry : _lastInFlight;
@@ -435,7 +435,7 @@ internal sealed class LeaderSession
     }
 }
 
-/// <summary>The data that all leader sessions of a writer share.</summary>
+/// <summary>State shared by all of a writer's leader sessions.</summary>
 internal sealed record LeaderSessionContext(
     List<WriterOutput> Outputs,
     CoreCounters Counters,

@@ -8,12 +8,12 @@ using Swarm.Store.Trees;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>Keeps a hash of each stored object, to detect modified objects.</summary>
+/// <summary>Detects mutation of stored objects by tracking their hashes.</summary>
 internal sealed class MutationGuard
 {
     private readonly ConditionalWeakTable<IStoreObject, StrongBox<ulong>> _hashes = [];
 
-    /// <summary>Checks the old object of a change and stores the hash of the new object.</summary>
+    /// <summary>Verifies the old object's hash and records the new object's.</summary>
     public void CheckChange(in StoreChange change)
     {
         if (change.Old is { } old)
@@ -27,7 +27,7 @@ internal sealed class MutationGuard
         }
     }
 
-    /// <summary>Checks all objects of a state.</summary>
+    /// <summary>Checks every object in a state.</summary>
     public void CheckAll(StoreRoot root)
     {
         foreach (TableSchema schema in TableSchema.All)
@@ -42,7 +42,7 @@ internal sealed class MutationGuard
         }
     }
 
-    /// <summary>Compares the object with its stored hash. If there is no hash, stores the hash.</summary>
+    /// <summary>Verifies an object against its recorded hash, or records the hash the first time the object is seen.</summary>
     public void Check(IStoreObject o)
     {
         ulong now = StableHash.Of(o.ToByteArray());

@@ -6,12 +6,10 @@ using Swarm.Store.Tables;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>
-/// A log entry of this leader. First it collects transactions. When it is complete, it is proposed and waits for its commit.
-/// </summary>
+/// <summary>An uncommitted log entry on the leader. It accumulates transactions until it is proposed.</summary>
 internal sealed class PendingEntry(ulong index, StoreRoot before)
 {
-    // The position and size of the last change of each id that a later change can be joined with.
+    // The position and size of the last change eligible for coalescing, keyed by object ID.
     private Dictionary<string, (int At, int Bytes)>? _joinable;
 
     public ulong Index { get; } = index;
@@ -26,19 +24,19 @@ internal sealed class PendingEntry(ulong index, StoreRoot before)
 
     public List<PendingReply> Replies { get; } = [];
 
-    /// <summary>What to log after the commit.</summary>
+    /// <summary>Messages to log once the entry commits.</summary>
     public List<WriterOutput> Events { get; } = [];
 
-    /// <summary>The maximum size of the serialised entry, in bytes.</summary>
+    /// <summary>An upper bound on the entry's serialized size, in bytes.</summary>
     public int Bytes { get; private set; } = EntryActions.EntryOverhead;
 
     public bool HasChanges => Changes.Count > 0;
 
-    /// <summary>Adds the changes of a transaction.</summary>
-    /// <param name="sizes">The size of each change in the entry.</param>
+    /// <summary>Adds a transaction's changes.</summary>
+    /// <param name="sizes">The serialized size of each change.</param>
     /// <param name="canJoin">
-    /// Whether the changes can be joined with earlier and later changes of the same objects. A new task is written by several controllers,
-    /// and then the log contains it only once.
+    /// Whether the changes can be coalesced with other changes to the same objects. This lets a new task appear in the log only once, even
+    /// though several controllers write it.
     /// </param>
     public void Add(List<StoreChange> changes, List<int> sizes, bool canJoin)
     {

@@ -5,12 +5,12 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Store.Internal;
 
-/// <summary>Keeps the bytes of the large fields that the tasks of a service share: the spec and the annotations. Not thread-safe.</summary>
-/// <remarks>The protobuf library would read all their texts and maps again for each task, even to calculate only its size.</remarks>
+/// <summary>Caches the serialized spec and annotations that a service's tasks share. This type is not thread-safe.</summary>
+/// <remarks>Without the cache, Protobuf would traverse all their strings and maps for every task, even just to compute its size.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SharedTaskFields
 {
-    // The library converts smaller fields in less time than a copy of the task needs.
+    // Below this size, serializing the fields is cheaper than copying the task.
     private const int MinBytes = 64;
     private const int MaxFields = 4096;
     private const int MaxBytes = 2 * 1024 * 1024;
@@ -24,7 +24,10 @@ public sealed class SharedTaskFields
             ? own.CalculateSize() + EntryActions.SizeOfField(spec.Length) + EntryActions.SizeOfField(labels.Length)
             : message.CalculateSize();
 
-    /// <summary>Gets a copy of a task without the shared fields, and the bytes of these fields. Null if they are missing or small.</summary>
+    /// <summary>
+    /// Splits a task into its serialized shared fields and a copy without them. Returns null if the fields are missing or too small to
+    /// benefit.
+    /// </summary>
     public (ClusterTask Own, byte[] Spec, byte[] ServiceAnnotations)? Split(ClusterTask task)
     {
         if (task is not { Spec: { } spec, ServiceAnnotations: { } annotations })

@@ -3,9 +3,7 @@ using System.Text;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>
-/// The hash function FNV-1a with 64 bits (Fowler, Noll, Vo). Unlike .NET hash codes, its results are the same in every process.
-/// </summary>
+/// <summary>The 64-bit FNV-1a (Fowler-Noll-Vo) hash. Unlike .NET hash codes, it is stable across processes.</summary>
 internal static class StableHash
 {
     public static ulong Of(ReadOnlySpan<byte> bytes)

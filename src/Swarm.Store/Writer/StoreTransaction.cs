@@ -9,15 +9,15 @@ using Swarm.Store.Tables;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>Head, and the transaction that runs on it.</summary>
+/// <summary>The leader's uncommitted state (Head) and the transaction currently running against it.</summary>
 /// <remarks>
-/// A rollback undoes the writes in reverse order. It does not return to an earlier root, because the root would have to be frozen before
-/// each transaction. Then each transaction would copy the tree nodes that it writes to. Now they are copied only once for each entry.
+/// Rollback undoes writes in reverse order. Restoring an earlier root instead would require freezing before every transaction, so tree
+/// nodes would be copied once per transaction rather than once per entry.
 /// </remarks>
 internal sealed class StoreTransaction : StoreReader, IStoreTransaction
 {
-    // A new leader continues with higher numbers for its ids, if earlier entries had at most this number of new objects on average.
-    // Otherwise some new objects are between older objects, which only costs a little time.
+    // ID suffixes keep ascending across leaders as long as entries average at most this many new objects. Beyond that, new objects
+    // interleave with older ones at a small performance cost.
     private const ulong IdsPerEntry = 1_000;
 
     private readonly RootEditor _editor;
@@ -25,7 +25,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
     private readonly ChangeRecorder _changes = new();
     private readonly List<(IStoreObject? Old, IStoreObject? New)> _written = [];
 
-    // Within one entry, the instance of a resource shows its version. So resources are packed only at the end of their entry.
+    // Resources to pack when the entry is complete. Until then, version checks rely on their reference identity.
     private readonly List<string> _unpacked = [];
     private bool _running;
     private bool _keepsTasks;
@@ -51,7 +51,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
 
     public Timestamp Now => EnsureRunning()._now;
 
-    // Most transactions need no random numbers.
+    // Created lazily, since most transactions don't use it.
     public SeededRandom Random => EnsureRunning()._random ??= _stream.Open();
 
     public IIdGenerator Ids => EnsureRunning()._ids ??= new(Random, _nextId);
@@ -79,9 +79,9 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
 
     /// <summary>Starts a transaction.</summary>
     /// <param name="now">The time of the turn.</param>
-    /// <param name="random">The random numbers of the transaction.</param>
+    /// <param name="random">The transaction's random number stream.</param>
     /// <param name="keepsTasks">
-    /// Whether the store can keep the tasks that the transaction writes, instead of copies. The caller must not use them for anything else.
+    /// Whether the store may take ownership of written tasks instead of copying them. If so, the caller must not reuse them.
     /// </param>
     public void BeginUpdate(Timestamp now, RandomStream random, bool keepsTasks)
     {
@@ -180,7 +180,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
 
     private protected override StoreRoot Freeze() => _editor.Freeze();
 
-    // Within one entry, all versions are equal. There, the meta instance shows whether the caller has the latest object.
+    // All writes in an entry share one version, so use Meta reference equality to detect stale objects within the entry.
     private void CheckSequence(IStoreObject old, IStoreObject o)
     {
         ulong stored = old.Meta?.Version?.Index ?? 0;
@@ -202,7 +202,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         Put(ChangeAction.Create, null, o.Meta is null ? Stamp(o, meta) : o.WithMeta(meta));
     }
 
-    // Controllers write each new task several times, so copies of tasks would be a large part of the costs.
+    // Avoid copying tasks. Controllers write each new task several times, so the copies would be expensive.
     private IStoreObject Stamp(IStoreObject o, Meta meta)
     {
         if (_keepsTasks && o is ClusterTask task)
@@ -230,12 +230,12 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         _running ? this : throw new InvalidOperationException("No transaction is running. Use TryUpdate or SubmitAsync to write.");
 }
 
-/// <summary>Creates the ids of new objects. The ids end with ascending numbers: see <see cref="Trees.IdKey"/>.</summary>
-/// <param name="random">The random numbers of the transaction.</param>
-/// <param name="next">The number for the first id.</param>
+/// <summary>Generates object IDs with ascending numeric suffixes. See <see cref="Trees.IdKey"/>.</summary>
+/// <param name="random">The transaction's random number stream.</param>
+/// <param name="next">The suffix of the first ID.</param>
 internal sealed class OrderedIdGenerator(SeededRandom random, ulong next) : IIdGenerator
 {
-    /// <summary>The number for the next id.</summary>
+    /// <summary>The suffix of the next ID.</summary>
     public ulong Next { get; private set; } = next;
 
     public string NewId()
@@ -246,7 +246,7 @@ internal sealed class OrderedIdGenerator(SeededRandom random, ulong next) : IIdG
     }
 }
 
-/// <summary>The start of a stream of random numbers. A transaction that runs again gets the same numbers again.</summary>
+/// <summary>The seed of a random number stream, which lets a rerun transaction replay the same sequence.</summary>
 internal readonly record struct RandomStream(ulong Seed, ulong? Number = null)
 {
     public SeededRandom Open() => Number is { } number ? new(Seed, number) : new(Seed);

@@ -3,31 +3,31 @@ using Swarm.Core;
 
 namespace Swarm.Store.Writer;
 
-/// <summary>A command for the writer, and its result. After the first result, later results are ignored.</summary>
+/// <summary>A command submitted to the writer. Only its first completion takes effect.</summary>
 internal abstract class WriterCommand(string name)
 {
     public string Name { get; } = name;
 
-    /// <summary>The content of an entry that does not belong to the store. Such a command does not run on Head.</summary>
+    /// <summary>The content of a non-store entry. Commands with a payload don't run against Head.</summary>
     public object? Payload { get; init; }
 
-    /// <summary>Whether the caller cancelled the command before it ran.</summary>
+    /// <summary>Whether the caller canceled the command before it ran.</summary>
     public bool IsCancelled { get; set; }
 
     /// <summary>Runs the command on Head. May be called twice.</summary>
     public abstract void Execute(IStoreTransaction transaction);
 
-    /// <summary>Completes the command. All entries that it depends on are committed.</summary>
+    /// <summary>Completes the command once all entries it depends on have committed.</summary>
     public abstract void Complete(IStoreReader committed);
 
-    /// <summary>Fails the command: it was rejected, or its outcome is unknown.</summary>
+    /// <summary>Fails the command because it was rejected or its outcome is unknown.</summary>
     public abstract void Fail(Exception error);
 }
 
 /// <summary>A command with a result.</summary>
 /// <param name="name">A short name for logs.</param>
-/// <param name="execute">Runs on Head. Null for an entry that does not belong to the store.</param>
-/// <param name="createResult">Creates the result. The return value of <paramref name="execute"/> replaces it.</param>
+/// <param name="execute">The transaction to run against Head, or null for a non-store entry.</param>
+/// <param name="createResult">The result factory to use when there is no <paramref name="execute"/> to return one.</param>
 internal sealed class WriterCommand<T>(
     string name,
     Func<IStoreTransaction, Func<IStoreReader, T>>? execute,
@@ -52,7 +52,7 @@ internal sealed class WriterCommand<T>(
         }
         catch (Exception e)
         {
-            // The write succeeded. An exception of the caller's own function belongs to the caller.
+            // The write succeeded, but the caller's result factory threw. Propagate the exception to the caller.
             _result.TrySetException(e);
         }
     }
@@ -70,9 +70,9 @@ internal sealed class WriterCommand<T>(
     }
 }
 
-/// <summary>The reply to a command. It waits until the last entry that it can depend on is committed.</summary>
-/// <param name="Rejection">The reason why the command was rejected on Head. Null if the command succeeded.</param>
-/// <param name="HasWrites">Whether the entry contains writes of the command.</param>
+/// <summary>A command reply that is held until every entry it may depend on has committed.</summary>
+/// <param name="Rejection">The reason the command was rejected, or null if it succeeded.</param>
+/// <param name="HasWrites">Whether the command wrote anything to the entry.</param>
 internal readonly record struct PendingReply(WriterCommand Command, Exception? Rejection, bool HasWrites)
 {
     public static SwarmException NotLeader() =>
@@ -82,7 +82,7 @@ internal readonly record struct PendingReply(WriterCommand Command, Exception? R
     public WriterOutput OnCommitted(StoreView committed) =>
         Rejection is null ? new WriterOutput.Reply(Command, committed, null) : new WriterOutput.Reply(Command, null, Rejection);
 
-    /// <summary>Creates the reply if the leadership term ended before the entry committed.</summary>
+    /// <summary>Creates the reply to send when leadership is lost before the entry commits.</summary>
     /// <param name="proposed">Whether the entry was proposed.</param>
     public WriterOutput OnLeadershipLost(bool proposed) =>
         new WriterOutput.Reply(

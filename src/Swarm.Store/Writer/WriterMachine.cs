@@ -7,12 +7,12 @@ using Swarm.Store.Tables;
 namespace Swarm.Store.Writer;
 
 /// <summary>
-/// The writer as a deterministic state machine. The methods are its inputs. <see cref="Outputs"/> contains the actions for the caller. This
-/// class holds the committed state, and the <see cref="LeaderSession"/> holds Head.
+/// The writer's deterministic state machine. Inputs arrive as method calls, and the resulting actions are queued in <see cref="Outputs"/>
+/// for the caller. This class holds the committed state; <see cref="LeaderSession"/> holds the uncommitted state (Head).
 /// </summary>
 internal sealed class WriterMachine
 {
-    // With DetectMutation, all objects are checked each time this number of entries has committed.
+    // The number of committed entries between full scans when DetectMutation is enabled.
     private const long CheckAllEvery = 64;
 
     private readonly StoreWriterOptions _options;
@@ -168,7 +168,7 @@ internal sealed class WriterMachine
 
     public void Wake() => _session?.Wake();
 
-    /// <summary>Reports that the clock was set forward or back.</summary>
+    /// <summary>Handles a forward or backward clock jump.</summary>
     public void ClockStepped(DateTimeOffset now, TimeSpan step)
     {
         if (_session is not { } session)
@@ -187,7 +187,7 @@ internal sealed class WriterMachine
     }
 
     /// <summary>
-    /// Rejects new commands in this term. The output <see cref="WriterOutput.Drained"/> follows when nothing is in flight.
+    /// Rejects new commands for the rest of the term, and emits <see cref="WriterOutput.Drained"/> once nothing is in flight.
     /// </summary>
     public void Drain()
     {
@@ -285,7 +285,7 @@ internal sealed class WriterMachine
         Outputs.Add(new WriterOutput.StepDown(term.Term, reason));
     }
 
-    // The session contains Head, the controllers and the timers. So nothing must be undone step by step.
+    // Discarding the session drops Head, the controllers and their timers, so there is nothing to roll back.
     private void StopLeading()
     {
         _pendingTerm = null;
@@ -326,7 +326,7 @@ internal sealed class WriterMachine
     }
 }
 
-/// <summary>An action for the caller of <see cref="WriterMachine"/>. The caller must perform the actions in order.</summary>
+/// <summary>An action requested by <see cref="WriterMachine"/>. The caller must perform these in order.</summary>
 internal abstract record WriterOutput
 {
     public sealed record Propose(StoreProposal Proposal) : WriterOutput;
@@ -346,12 +346,12 @@ internal abstract record WriterOutput
     public sealed record Drained : WriterOutput;
 }
 
-/// <summary>The mutable counters of the writer. <see cref="WriterCounters"/> is the public copy.</summary>
+/// <summary>The writer's mutable counters, published as <see cref="WriterCounters"/> snapshots.</summary>
 internal sealed class CoreCounters
 {
     private readonly SortedDictionary<string, long> _controllerWrites = new(StringComparer.Ordinal);
 
-    // Readers use this copy, so it never changes. Null if it is outdated.
+    // An immutable copy for readers, reset to null when it becomes stale.
     private SortedDictionary<string, long>? _publicControllerWrites;
 
     public long Turns { get; set; }

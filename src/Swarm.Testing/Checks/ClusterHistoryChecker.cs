@@ -9,13 +9,19 @@ using Swarm.Store;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Checks each entry that a manager commits, not only the final state. Not thread-safe.
+/// Checks cluster invariants after every committed entry, rather than only in the final state. This type is not thread-safe.
 /// </summary>
 /// <remarks>
-/// The rules: the state of a task never goes back. A task stays in its slot, and on its node after the assignment. A slot has at most one
-/// task that should run, or two if the service starts new tasks first or a task moves to another node. The tasks of a node never reserve
-/// more than the node has. The secrets and configs of a service exist. Versions match the index of their entry. Responses match the
-/// committed objects.
+/// The following invariants are checked:
+/// <list type="bullet">
+/// <item>A task's state never regresses.</item>
+/// <item>A task never changes its slot or, once assigned, its node.</item>
+/// <item>A slot has at most one task that should be running, or two during a start-first update or a move to another node.</item>
+/// <item>Reservations never exceed a node's capacity.</item>
+/// <item>The secrets and configs that a service references exist.</item>
+/// <item>Object versions match their entry's index.</item>
+/// <item>Responses match the committed objects.</item>
+/// </list>
 /// </remarks>
 public sealed class ClusterHistoryChecker : IDisposable
 {
@@ -27,12 +33,14 @@ public sealed class ClusterHistoryChecker : IDisposable
     private readonly Queue<(string Id, ulong Version)> _order = [];
     private readonly HashSet<string> _startFirst = new(StringComparer.Ordinal);
 
-    // The tasks that a drain may replace with a task that starts first. They keep the exception if the drain is cancelled.
+    // Tasks that a drain may replace in start-first order. They stay exempt from the slot limit even if the drain is canceled.
     private readonly HashSet<string> _drained = new(StringComparer.Ordinal);
 
-    /// <summary>Creates a checker for the entries that are committed from now on.</summary>
-    /// <param name="writer">The writer of the manager.</param>
-    /// <param name="capacity">Maximum number of entries between two calls of <see cref="Check"/>. More entries are an error.</param>
+    /// <summary>Creates a checker for entries committed from now on.</summary>
+    /// <param name="writer">The manager's store writer.</param>
+    /// <param name="capacity">
+    /// The maximum number of changes to buffer between calls to <see cref="Check"/>. Exceeding it fails the check.
+    /// </param>
     public ClusterHistoryChecker(StoreWriter writer, int capacity = 100_000)
     {
         ArgumentNullException.ThrowIfNull(writer);
@@ -40,14 +48,16 @@ public sealed class ClusterHistoryChecker : IDisposable
         _feed = Subscribe(writer);
     }
 
-    /// <summary>Gets the number of checked changes.</summary>
+    /// <summary>Gets the number of changes checked.</summary>
     public long Changes { get; private set; }
 
-    /// <summary>Gets the number of created tasks.</summary>
+    /// <summary>Gets the number of tasks created.</summary>
     public long TasksCreated { get; private set; }
 
     /// <summary>Checks all entries that were committed since the last call.</summary>
-    /// <exception cref="InvalidOperationException">A rule was broken. The message names the rule and the index of the entry.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// An invariant was violated. The message identifies the invariant and the entry index.
+    /// </exception>
     public void Check()
     {
         while (_feed.TryRead(out FeedItem? item))
@@ -86,9 +96,9 @@ public sealed class ClusterHistoryChecker : IDisposable
         );
     }
 
-    /// <summary>Checks the remaining entries of a manager that has crashed, and continues with the writer of its next start.</summary>
+    /// <summary>Checks a crashed manager's remaining entries, then switches to the restarted manager's writer.</summary>
     /// <param name="writer">The new writer.</param>
-    /// <exception cref="InvalidOperationException">A rule was broken, or the new writer lacks a committed entry.</exception>
+    /// <exception cref="InvalidOperationException">An invariant was violated, or the new writer is missing a committed entry.</exception>
     public void Follow(StoreWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);
@@ -103,7 +113,7 @@ public sealed class ClusterHistoryChecker : IDisposable
 
     private FeedReader Subscribe(StoreWriter writer)
     {
-        // The first item is the current state. Changes follow it, and the checks start with them.
+        // The first item is the current state, which is only a baseline for checking later changes.
         FeedReader feed = writer.Feed.Subscribe(_capacity);
         while (feed.TryRead(out FeedItem? item))
         {
@@ -154,7 +164,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         }
     }
 
-    // A service can change its order while two tasks run. So it keeps the exception.
+    // Once start-first, a service is always allowed two tasks per slot, because its update order can change while both are running.
     private void StoreOrder(Service service)
     {
         if (
@@ -183,7 +193,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         );
     }
 
-    /// <summary>Gets whether the replacement of a task may start before this task stops, because its node was drained.</summary>
+    /// <summary>Determines whether a node drain allows this task's replacement to start before the task stops.</summary>
     internal bool WasDrained(string taskId) => _drained.Contains(taskId);
 
     private void StoreService(Service service)
@@ -224,7 +234,7 @@ public sealed class ClusterHistoryChecker : IDisposable
             $"{name} went back from {before.ObservedState()} to {after.ObservedState()}"
         );
 
-        // If a node was DOWN and returns, its tasks can continue.
+        // Tasks may resume when a DOWN node comes back.
         bool continues =
             before.DesiredState == TaskState.Shutdown
             && before.Annotations?.Labels.GetValueOrDefault("swarm.ext.v1.stopped-while-down") is "";
@@ -262,11 +272,11 @@ public sealed class ClusterHistoryChecker : IDisposable
         Require(inSlot <= max, $"index {item.Index}: slot {task.Slot} of service {task.ServiceId} has {inSlot} tasks that should run");
     }
 
-    // A replacement with the desired state READY does not run. It waits until the old task has stopped.
+    // A replacement whose desired state is READY is still waiting for the old task to stop.
     private static bool MayRun(ClusterTask task) =>
         task.DesiredState is TaskState.Running or TaskState.Complete && !task.ObservedState().IsTerminal();
 
-    // The tasks of an earlier run of a batch job can still be stopping. A task that replaces a running task on another node starts first.
+    // Exclude tasks from earlier batch job runs, which may still be stopping, and rebalancing replacements, which start first.
     private static bool ShouldRunWith(ClusterTask task, ClusterTask other) =>
         MayRun(other) && Equals(other.JobIteration, task.JobIteration) && RebalanceLabels.GetReplaced(other).Length == 0;
 

@@ -9,17 +9,17 @@ using Swarm.Store;
 
 namespace Swarm.Testing;
 
-/// <summary>Compares the committed state of a cluster with the tasks that really run.</summary>
+/// <summary>Compares a cluster's committed state with the tasks that are actually running.</summary>
 public static class ClusterInvariants
 {
     /// <summary>
-    /// Gets the first difference between the desired state and the running tasks. Ignores the tasks on nodes that are DOWN: the managers have
-    /// replaced them, and learn about their end only when the node is back. For services that do not run the workload, it checks only the
-    /// states that the nodes reported.
+    /// Finds the first difference between the desired state and the running tasks. Tasks on DOWN nodes are ignored, because the managers
+    /// have replaced them and won't see them stop until the node returns. For services that don't run the test workload, only reported task
+    /// states are checked.
     /// </summary>
     /// <param name="state">The committed state.</param>
-    /// <param name="workload">The tasks that really run.</param>
-    /// <returns>One line that describes the difference; null if the cluster is converged.</returns>
+    /// <param name="workload">The workload that tracks which tasks are actually running.</param>
+    /// <returns>A one-line description of the difference, or null if the cluster has converged.</returns>
     public static string? FindDifference(StoreView state, TestWorkload workload)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -88,7 +88,9 @@ public static class ClusterInvariants
         return unexpected is null ? null : $"task {unexpected.TaskId} runs on {unexpected.Node} but should not run";
     }
 
-    /// <summary>Gets the reason why the first service does not run, for example the error of its task. Empty if no service has one.</summary>
+    /// <summary>
+    /// Returns the first reason found for a service not running, such as a task error, or an empty string if there is none.
+    /// </summary>
     internal static string FindReason(StoreView state) =>
         state
             .All<Service>()

@@ -7,21 +7,21 @@ using Swarm.Store;
 
 namespace Swarm.Testing;
 
-/// <summary>Finds objects that the managers should have deleted. Thread-safe.</summary>
+/// <summary>Finds objects that the managers should have deleted. This type is thread-safe.</summary>
 public static class ClusterLeftovers
 {
-    // The default number of specs in the history of a service.
+    // The default length of a service's revision history.
     private const int MaxRevisions = 10;
 
     /// <summary>
-    /// Gets the first object that should not exist any more: a task or an earlier spec of a removed service, a task or a spec beyond the
-    /// history limits, or a task of an old run of a batch job.
+    /// Finds the first leaked object: a task or spec revision that belongs to a removed service or exceeds the history limits, or a task
+    /// from an old batch job run.
     /// </summary>
     /// <param name="state">
-    /// The state of a cluster whose controllers are idle. While they work, they have not deleted everything yet. The managers must use the
-    /// default for the number of specs.
+    /// The cluster state. The controllers must be idle so that cleanup has finished, and the managers must use the default revision history
+    /// limit.
     /// </param>
-    /// <returns>One line that describes the object; null if there is none.</returns>
+    /// <returns>A one-line description of the object, or null if there is none.</returns>
     public static string? Find(IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -61,7 +61,7 @@ public static class ClusterLeftovers
         return removed is null ? FindOldSpec(state) : $"task {removed.Id} was removed and has stopped, but is still stored";
     }
 
-    // A task of a removed service stays until its node has stopped it.
+    // A removed service's tasks are retained until their nodes have stopped them.
     private static string? FindTaskWithoutService(IEnumerable<ClusterTask> tasks)
     {
         ClusterTask? left = tasks.FirstOrDefault(static t => t.DesiredState < TaskState.Remove || HasStopped(t));
@@ -78,7 +78,7 @@ public static class ClusterLeftovers
             .GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : ""));
         foreach (IGrouping<(ulong, string), ClusterTask> slot in tasksBySlot)
         {
-            // The newest task always stays. Tasks that have not stopped cannot be deleted.
+            // The newest task is always retained, as are tasks that haven't stopped.
             int stopped = slot.Count(static t => t.DesiredState > TaskState.Running && HasStopped(t));
             if ((ulong)slot.Count() > keep && stopped > 1)
             {

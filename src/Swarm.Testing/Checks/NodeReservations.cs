@@ -6,17 +6,15 @@ using Swarm.Store;
 
 namespace Swarm.Testing;
 
-/// <summary>
-/// Adds up what the tasks of a node reserve. It shares no code with the scheduler, so it also finds the errors of the scheduler.
-/// </summary>
+/// <summary>Totals the reservations on a node. It shares no code with the scheduler so that it can catch scheduler bugs.</summary>
 internal static class NodeReservations
 {
-    /// <summary>Whether a task uses the resources of its node.</summary>
+    /// <summary>Determines whether a task holds resources on its node.</summary>
     public static bool AreHeldBy(ClusterTask task) =>
         task.NodeId.Length > 0 && task.ObservedState() >= TaskState.Assigned && task.HoldsResources();
 
-    /// <summary>Gets the first resource that the tasks of a node use twice, or of which they use more than the node has.</summary>
-    /// <returns>One line that describes the error; null if there is none, or if the node is unknown.</returns>
+    /// <summary>Finds the first resource on a node that is double-booked or overcommitted.</summary>
+    /// <returns>A one-line description of the problem, or null if there is none or the node is unknown.</returns>
     public static string? FindExcess(IStoreReader state, string nodeId)
     {
         if (state.Get<Node>(nodeId)?.Description?.Resources is not { } capacity)
@@ -77,7 +75,7 @@ internal static class NodeReservations
             }
         }
 
-        // A plugin can claim things that the node does not list. Only the plugin knows whether tasks can share them.
+        // Ignore resource kinds the node doesn't advertise. A plugin can claim these, and only it knows whether tasks can share them.
         HashSet<string> named = [.. free.Select(static f => f.Kind)];
         foreach (GenericResource used in tasks.SelectMany(static t => t.AssignedGenericResources))
         {

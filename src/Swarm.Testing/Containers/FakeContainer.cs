@@ -4,7 +4,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>A container of a <see cref="FakeContainerEngine"/>, from its creation until its removal. Thread-safe.</summary>
+/// <summary>A container in a <see cref="FakeContainerEngine"/>. This type is thread-safe.</summary>
 internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask definition, FakeImage image, IReadOnlyList<string> variables)
 {
     private readonly List<FakeProcess> _processes = [];

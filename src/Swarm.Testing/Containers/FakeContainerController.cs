@@ -11,7 +11,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing;
 
-/// <summary>Controls one fake container. Everything that survives a restart of the node is kept in the engine.</summary>
+/// <summary>Controls one fake container. State that survives a node restart is kept in the engine.</summary>
 internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
     : TaskControllerBase(task),
         ITaskAttachSource,

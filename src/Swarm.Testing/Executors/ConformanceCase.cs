@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>One rule of the executor contract, as a runnable case. Create one test for each case in your test framework.</summary>
+/// <summary>A runnable check of one rule in the executor contract. Map each case to a test in your test framework.</summary>
 public sealed class ConformanceCase
 {
     private readonly IExecutorConformanceTarget _target;
@@ -15,17 +15,13 @@ public sealed class ConformanceCase
         _run = run;
     }
 
-    /// <summary>
-    /// The name of the case. It is unique and does not change between runs. It contains only letters, digits and underscores.
-    /// </summary>
+    /// <summary>Gets the case's unique, stable name, which contains only letters, digits and underscores.</summary>
     public string Name { get; }
 
-    /// <summary>The rule, in one sentence.</summary>
+    /// <summary>Gets a short description of the rule.</summary>
     public string Description { get; }
 
-    /// <summary>
-    /// Runs the case with a new executor and new tasks, then removes them. Run the cases of one target one after the other.
-    /// </summary>
+    /// <summary>Runs the case with a fresh executor and tasks, then cleans up. Cases that share a target must run sequentially.</summary>
     /// <param name="cancellationToken">Cancels the case.</param>
     /// <returns>A task that completes when the case has passed.</returns>
     /// <exception cref="ConformanceException">The executor violates the rule.</exception>

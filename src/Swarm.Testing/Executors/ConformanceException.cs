@@ -2,22 +2,23 @@
 namespace Swarm.Testing;
 
 /// <summary>
-/// The executor violates the contract. The message contains the rule and the difference. Thrown by <see cref="ConformanceCase"/>.
+/// The exception thrown by a <see cref="ConformanceCase"/> when an executor violates the contract. The message describes the rule and the
+/// violation.
 /// </summary>
 public sealed class ConformanceException : Exception
 {
-    /// <summary>Creates an error with a default message.</summary>
+    /// <summary>Initializes a new instance with a default message.</summary>
     public ConformanceException()
         : this("the executor violates the contract") { }
 
-    /// <summary>Creates an error.</summary>
-    /// <param name="message">The expected and the actual behaviour.</param>
+    /// <summary>Initializes a new instance with the specified message.</summary>
+    /// <param name="message">A description of the expected and actual behavior.</param>
     public ConformanceException(string message)
         : base(message) { }
 
-    /// <summary>Creates an error with a cause.</summary>
-    /// <param name="message">The expected and the actual behaviour.</param>
-    /// <param name="innerException">The exception of the executor.</param>
+    /// <summary>Initializes a new instance with the specified message and inner exception.</summary>
+    /// <param name="message">A description of the expected and actual behavior.</param>
+    /// <param name="innerException">The exception thrown by the executor.</param>
     public ConformanceException(string message, Exception? innerException)
         : base(message, innerException) { }
 }

@@ -3,38 +3,40 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>Optional features of an executor. <see cref="ExecutorConformance.Cases"/> contains no cases for missing features.</summary>
+/// <summary>Optional executor features. <see cref="ExecutorConformance.Cases"/> omits cases for unsupported features.</summary>
 [Flags]
 public enum ConformanceFeatures
 {
-    /// <summary>No optional features: only the eight calls, for work that runs until it is stopped.</summary>
+    /// <summary>Only the basic <c>ITaskController</c> methods are supported, for workloads that run until stopped.</summary>
     None = 0,
 
-    /// <summary>Work can end without a stop request, with any exit code from 0 to 255. Includes <see cref="Ends"/>.</summary>
+    /// <summary>Workloads can exit on their own with any code from 0 to 255. Implies <see cref="Ends"/>.</summary>
     Exits = 1,
 
-    /// <summary>Controllers implement <see cref="ITaskLogSource"/>. Work can write lines to two output streams.</summary>
+    /// <summary>
+    /// Controllers implement <see cref="ITaskLogSource"/>, and workloads can write to standard output and standard error.
+    /// </summary>
     Logs = 2,
 
-    /// <summary>Controllers implement <see cref="IPortStatusSource"/>. Work can listen on a port.</summary>
+    /// <summary>Controllers implement <see cref="IPortStatusSource"/>, and workloads can listen on a port.</summary>
     Ports = 4,
 
-    /// <summary>Work continues after the agent ends. A new executor for the same storage finds this work and controls it.</summary>
+    /// <summary>Workloads outlive the agent and are adopted by a new executor that uses the same storage.</summary>
     Adoption = 8,
 
-    /// <summary>The executor describes how many CPUs and how much memory the node has.</summary>
+    /// <summary>The executor reports the node's CPU count and memory.</summary>
     Resources = 16,
 
-    /// <summary>The executor kills work that ignores the stop request.</summary>
+    /// <summary>The executor kills workloads that ignore a stop request.</summary>
     Kill = 32,
 
-    /// <summary>The executor ends work that exceeds its memory limit.</summary>
+    /// <summary>The executor kills workloads that exceed their memory limit.</summary>
     Limits = 64,
 
-    /// <summary>Work can use a secret. The executor waits for a secret that has not arrived yet.</summary>
+    /// <summary>Workloads can use secrets, and the executor waits for any that have not arrived yet.</summary>
     Secrets = 128,
 
-    /// <summary>Work can end without a stop request: with success, or with an error. The executor needs no exit codes.</summary>
+    /// <summary>Workloads can succeed or fail on their own. Exit codes are not required.</summary>
     Ends = 256,
 
     /// <summary>Controllers implement <see cref="ITaskAttachSource"/>. Its cases also need <see cref="Exits"/>.</summary>

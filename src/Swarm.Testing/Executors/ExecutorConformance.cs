@@ -4,11 +4,11 @@ using Swarm.Runtime;
 namespace Swarm.Testing;
 
 /// <summary>
-/// The contract of <see cref="IExecutor"/> and <see cref="ITaskController"/>, as cases that you can run with any executor.
+/// A test suite that checks any executor against the <see cref="IExecutor"/> and <see cref="ITaskController"/> contracts.
 /// </summary>
 public sealed class ExecutorConformance
 {
-    /// <summary>Creates the cases for an executor. Does not run them.</summary>
+    /// <summary>Creates the test cases for an executor without running them.</summary>
     /// <param name="target">The executor under test.</param>
     public ExecutorConformance(IExecutorConformanceTarget target)
     {
@@ -25,10 +25,10 @@ public sealed class ExecutorConformance
         Cases = cases.Cases;
     }
 
-    /// <summary>The cases that match the target's <see cref="ConformanceFeatures"/>. The order is always the same.</summary>
+    /// <summary>Gets the cases that apply to the target's <see cref="ConformanceFeatures"/>, in a stable order.</summary>
     public IReadOnlyList<ConformanceCase> Cases { get; }
 
-    /// <summary>Runs all cases one after the other. Stops at the first failure.</summary>
+    /// <summary>Runs all cases sequentially, stopping at the first failure.</summary>
     /// <param name="cancellationToken">Cancels the run.</param>
     /// <returns>A task that completes when all cases have passed.</returns>
     /// <exception cref="ConformanceException">A case failed. The message contains its name.</exception>

@@ -6,49 +6,52 @@ using Swarm.Runtime;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Gives the test kit access to the executor under test. Creates the executor, defines the work of tasks, and observes this work from
-/// outside. Each target has one storage location, for example a directory or a daemon. All its executors use this location, one after the
-/// other. The kit calls one member at a time.
+/// Adapts an executor to the conformance suite: it creates the executor, builds task specs and independently observes the workloads. A
+/// target's executors share one storage location, such as a directory or a daemon, and use it one at a time. Members are never called
+/// concurrently.
 /// </summary>
 public interface IExecutorConformanceTarget
 {
-    /// <summary>The features of the executor. This value must not change.</summary>
+    /// <summary>Gets the features the executor supports. The value must not change.</summary>
     ConformanceFeatures Features { get; }
 
-    /// <summary>The clock for timeouts. Default: the system clock.</summary>
+    /// <summary>Gets the time provider for timeouts. The default is the system clock.</summary>
     TimeProvider Time => TimeProvider.System;
 
     /// <summary>
-    /// The timeout for each call. Calls that take longer fail. Successful runs never wait this long. Default: 2 min. Minimum: 1 s.
+    /// Gets how long a call may take before the case fails. Passing runs never wait this long. The default is 2 minutes and the minimum is
+    /// 1 second.
     /// </summary>
     TimeSpan Timeout => TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The id of the node that has the tasks. This value must not change. Default: <c>conformance-node</c>. If several targets use the same
-    /// daemon at the same time, each target needs its own node id.
+    /// Gets the ID of the node that tasks are assigned to. It must not change, and must be unique among targets that use a daemon
+    /// concurrently. The default is <c>conformance-node</c>.
     /// </summary>
     string NodeId => "conformance-node";
 
-    /// <summary>Creates an executor for the storage location of the target, like an agent that starts.</summary>
+    /// <summary>Creates an executor on the target's storage, as an agent does at startup.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The executor. <see cref="DetachAsync"/> ends it.</returns>
+    /// <returns>The executor, which is later passed to <see cref="DetachAsync"/>.</returns>
     ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Ends an executor like a crash of its agent. The executor must stop observing its work and release the storage location. With
-    /// <see cref="ConformanceFeatures.Adoption"/>, the work continues. Without it, end the work in this method, as a crash does. The kit
-    /// calls this method to simulate a crash, possibly during other calls, and at the end of each case.
+    /// Detaches an executor as if its agent had crashed. The executor must stop monitoring its workloads and release its storage. With
+    /// <see cref="ConformanceFeatures.Adoption"/>, workloads keep running; otherwise, this method must kill them. Called after each case
+    /// and to simulate crashes, possibly while controller calls are in flight.
     /// </summary>
     /// <param name="executor">An executor from <see cref="CreateExecutorAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A task that completes when a new executor can be created.</returns>
     ValueTask DetachAsync(IExecutor executor, CancellationToken cancellationToken);
 
-    /// <summary>Creates the specification of a task in the format of the runtime.</summary>
-    /// <param name="taskId">The id of the task. It is unique in all cases.</param>
-    /// <param name="work">What the work must do. Uses only the available <see cref="Features"/>.</param>
-    /// <returns>A new specification. <see cref="ObserveAsync"/> must be able to find the work. The work must be visible only after it is
-    /// set up, for example after it ignores stop requests.</returns>
+    /// <summary>Builds a task spec for the executor's runtime.</summary>
+    /// <param name="taskId">The task ID, which is unique across all cases.</param>
+    /// <param name="work">The required workload behavior, limited to the supported <see cref="Features"/>.</param>
+    /// <returns>
+    /// A new spec. The workload must become visible to <see cref="ObserveAsync"/>, but only after it has finished any setup, such as
+    /// ignoring stop signals.
+    /// </returns>
     TaskSpec BuildSpec(string taskId, ConformanceWork work);
 
     /// <summary>Creates a command to run inside a task. Required for <see cref="ConformanceFeatures.Commands"/>.</summary>
@@ -58,13 +61,14 @@ public interface IExecutorConformanceTarget
         throw new NotSupportedException("Implement BuildCommand, or remove ConformanceFeatures.Commands from the target.");
 
     /// <summary>Gets a TCP port that is free inside a task. Implement this if tasks share the machine's network.</summary>
-    /// <returns>The port. Default: 18081.</returns>
+    /// <returns>The port. The default implementation returns 18081.</returns>
     int GetFreePort() => 18081;
 
     /// <summary>
-    /// Observes the work of a task from outside. For example, counts processes, reads a file that the work writes, or queries a daemon.
+    /// Observes a task's workload independently of the executor, for example by counting processes, reading a file it writes or querying a
+    /// daemon.
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The current state of the work.</returns>
+    /// <returns>The workload's current state.</returns>
     ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken);
 }

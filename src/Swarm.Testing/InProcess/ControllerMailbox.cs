@@ -4,19 +4,19 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
-/// <summary>The mailbox of a store whose controllers follow the clock of a test. The test can advance this clock at any moment.</summary>
+/// <summary>A store mailbox that runs controllers on a test clock, which may be advanced at any time.</summary>
 /// <remarks>
-/// Before each input, the controllers handle their due timers, each at its own time. After a plain jump, a planned time would count as
-/// missed.
+/// Before each input, overdue controller timers are replayed at their individual due times. Jumping straight to the new time would turn
+/// scheduled occurrences into misfires.
 /// </remarks>
 internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : WrappingMailbox(inner)
 {
-    // After so many timers, the time jumps.
+    // The maximum number of timers to replay before jumping to the current time.
     private const int MaxSteps = 10_000;
 
     private readonly SteppedClock _time = new(clock.GetUtcNow());
 
-    // The work that the store posts to itself. It must end before the time continues.
+    // Work the store posts to itself, which must drain before time advances.
     private readonly Queue<Action> _own = new();
 
     public override TimeProvider Time => _time;
@@ -63,7 +63,7 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
         }
     }
 
-    // The time stands still during a work item. The store would take a jump between two reads for a change of the system time.
+    // Freezes time during a work item, so that the store doesn't mistake an advance between two reads for a system clock change.
     private sealed class SteppedClock(DateTimeOffset start) : TimeProvider
     {
         private long _ticks = start.UtcTicks;
@@ -91,8 +91,8 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
         }
     }
 
-    // A fake timer is late if the clock advances just before it is set. This real timer is early: the store checks the time, and sets it
-    // again.
+    // A fake timer would fire late if the clock advanced just before it was set. Use a real timer that fires early instead; the store
+    // rechecks the time and rearms it.
     private sealed class EarlyTimer(ITimer real, TimeProvider time, Action callback) : ITimer
     {
         private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(20);

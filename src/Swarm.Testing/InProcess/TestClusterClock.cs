@@ -2,14 +2,14 @@
 namespace Swarm.Testing;
 
 /// <summary>
-/// Advances the fake clock of an in-process cluster in small steps. After each step, it waits until the cluster is idle. So each timer
-/// fires at its own time. Call one method at a time.
+/// Advances an in-process cluster's fake clock in small steps, waiting for the cluster to go idle after each so that timers fire on
+/// schedule. Do not call its methods concurrently.
 /// </summary>
-/// <param name="mailboxes">The mailboxes of the cluster.</param>
-/// <param name="advance">Advances the clock; null for a real clock.</param>
+/// <param name="mailboxes">The cluster's mailboxes.</param>
+/// <param name="advance">A callback that advances the clock, or null for a real clock.</param>
 internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<TimeSpan>? advance)
 {
-    // Shorter than the timeouts of nodes. Otherwise a timeout could fire before the other side can respond.
+    // Must be shorter than node timeouts, or one could fire before the peer can respond.
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
 
@@ -26,7 +26,7 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
     }
 
     /// <summary>Advances the clock until a condition is true.</summary>
-    /// <returns>False if the condition was not true within the limit.</returns>
+    /// <returns>False if the wait timed out.</returns>
     public async Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan limit, CancellationToken cancellationToken = default)
     {
         await WaitForIdleAsync(cancellationToken);
@@ -43,7 +43,7 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
         return true;
     }
 
-    /// <summary>Runs some work of a node, and advances a fake clock until the work is complete.</summary>
+    /// <summary>Runs a node operation, advancing the fake clock (if any) until it completes.</summary>
     public async Task RunAsync(Func<Task> work)
     {
         if (!IsFake)
@@ -52,8 +52,7 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
             return;
         }
 
-        // The work runs in a mailbox of the cluster, so that each step waits for it. Otherwise the clock would advance further than the
-        // work needs.
+        // Run on a cluster mailbox so that each step waits for the work. Otherwise the clock would overshoot.
         Task running = mailboxes.Create("clock").RunAsync(work);
         await WaitUntilAsync(() => running.IsCompleted, TimeSpan.MaxValue);
         await running;
@@ -71,7 +70,7 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
         Task idle = mailboxes.WaitForIdleAsync();
         if (!idle.IsCompleted)
         {
-            // The real clock limits how long a test can wait.
+            // Time out on the real clock so that the test can't hang.
             try
             {
                 await idle.WaitAsync(IdleTimeout, TimeProvider.System, cancellationToken);

@@ -4,14 +4,15 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
-/// <summary>Creates mailboxes on the thread pool and counts their work. So a test can wait until all of them are idle.
-/// Thread-safe.</summary>
+/// <summary>
+/// Creates thread pool mailboxes and tracks their pending work so that a test can wait for them all to go idle. This type is thread-safe.
+/// </summary>
 internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
 {
     private const int MaxDescribed = 5;
     private readonly Lock _lock = new();
 
-    // The work items of each mailbox since the last idle moment.
+    // Work item counts per mailbox since the cluster was last idle.
     private readonly Dictionary<string, (int Unfinished, int Finished)> _work = new(StringComparer.Ordinal);
     private int _pending;
     private MailboxExceptionEventArgs? _failure;
@@ -21,8 +22,8 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
 
     public Mailbox Create(string name) => new Counted(this, new ThreadPoolMailbox(name, Time, OnUnhandled));
 
-    /// <summary>Throws if work in a mailbox has thrown an exception that it did not handle.</summary>
-    /// <exception cref="InvalidOperationException">The inner exception is the first of them.</exception>
+    /// <summary>Throws if any mailbox has had an unhandled exception.</summary>
+    /// <exception cref="InvalidOperationException">Wraps the first unhandled exception.</exception>
     public void ThrowIfFailed()
     {
         if (Volatile.Read(ref _failure) is { } failure)
@@ -47,8 +48,8 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
     }
 
     /// <summary>
-    /// Describes the mailboxes with the most work since the last idle moment. So an error message can show why the cluster is not idle. A
-    /// blocked mailbox has unfinished work items. A loop without a delay has many finished ones.
+    /// Describes the busiest mailboxes, to help diagnose why the cluster isn't going idle. Unfinished items suggest a blocked mailbox, and
+    /// many finished items suggest a busy loop.
     /// </summary>
     public string DescribeWork()
     {
@@ -104,7 +105,7 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
     }
 }
 
-/// <summary>Runs its work in another mailbox, and notices the start and the end of each work item.</summary>
+/// <summary>Wraps another mailbox with hooks that run before and after each work item.</summary>
 internal abstract class WrappingMailbox(Mailbox inner) : Mailbox
 {
     public override string Name => inner.Name;

@@ -5,18 +5,18 @@ using Swarm.Store;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Waits with the real clock until a test cluster satisfies a condition. Checks the condition after each commit of the leader, after each
-/// start and end of a task, and after a change of the leader.
+/// Waits in real time for a test cluster to satisfy a condition, rechecking whenever the leader commits, a task starts or stops, or
+/// leadership changes.
 /// </summary>
-/// <param name="leader">Returns the store of the leader; null while there is no leader.</param>
-/// <param name="workload">The tasks that really run.</param>
+/// <param name="leader">Returns the leader's store writer, or null if there is no leader.</param>
+/// <param name="workload">The workload that tracks which tasks are actually running.</param>
 internal sealed class TestClusterWatch(Func<StoreWriter?> leader, TestWorkload workload)
 {
-    // An election commits nothing on the old leader. So look for a new leader from time to time.
+    // Poll for a new leader, because an election produces no commit on the old one.
     private static readonly TimeSpan LeaderCheckPeriod = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Waits until a condition is true.</summary>
-    /// <returns>False if the condition was not true within the limit.</returns>
+    /// <returns>False if the wait timed out.</returns>
     public async Task<bool> WaitUntilAsync(Func<bool> condition, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var timeout = new CancellationTokenSource(limit, TimeProvider.System);
@@ -64,7 +64,7 @@ internal sealed class TestClusterWatch(Func<StoreWriter?> leader, TestWorkload w
         }
     }
 
-    // The condition needs only the current state. So this method drops the changes and only wakes the waiter.
+    // The condition only reads current state, so discard the changes and just wake the waiter.
     private static async Task PumpAsync(FeedReader reader, Action wake)
     {
         while (await reader.WaitAsync())

@@ -12,18 +12,18 @@ using Swarm.Runtime;
 namespace Swarm.Testing;
 
 /// <summary>
-/// The application of a node in a test cluster. It adds the node with <c>AddSwarmNode</c>, so that everything works as in a real program.
-/// A real host starts its services on the thread pool. This program starts them in a mailbox, because a fake clock waits for mailboxes.
+/// Hosts a test cluster node, registered with <c>AddSwarmNode</c> as in a real application. Unlike a real host, it starts services on a
+/// mailbox rather than the thread pool, so that the fake clock waits for them.
 /// </summary>
 internal sealed class TestNodeHost : IAsyncDisposable
 {
     private readonly ServiceProvider _services;
     private readonly ApplicationLifetime _lifetime;
 
-    /// <summary>Creates the program and its node.</summary>
-    /// <param name="options">The options of the node.</param>
-    /// <param name="dependencies">The dependencies of the node. Its executors are used in addition to the in-process executor.</param>
-    /// <param name="configure">Adds work and extensions to the node.</param>
+    /// <summary>Creates the host and its node.</summary>
+    /// <param name="options">The node options.</param>
+    /// <param name="dependencies">The node's dependencies. Their executors are added alongside the in-process executor.</param>
+    /// <param name="configure">Registers workloads and extensions on the node.</param>
     public TestNodeHost(SwarmNodeOptions options, SwarmNodeDependencies dependencies, Action<ISwarmBuilder> configure)
     {
         var services = new ServiceCollection();
@@ -79,7 +79,7 @@ internal sealed class TestNodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the program, and releases nothing after an error. The release would leave the thread of a simulation.</summary>
+    /// <summary>Starts the hosted services without cleaning up on failure, because disposal would leave the simulation thread.</summary>
     public async Task StartServicesAsync(CancellationToken cancellationToken = default)
     {
         IHostedService[] all = [.. _services.GetServices<IHostedService>()];
@@ -90,7 +90,7 @@ internal sealed class TestNodeHost : IAsyncDisposable
         _lifetime.NotifyStarted();
     }
 
-    /// <summary>Cancels the background services. Call this after the mailboxes of the node have ended.</summary>
+    /// <summary>Cancels the background services. Call this after the node's mailboxes have stopped.</summary>
     public void Kill() => _lifetime.NotifyStopped();
 
     /// <summary>Stops the hosted services and the node.</summary>
@@ -107,7 +107,7 @@ internal sealed class TestNodeHost : IAsyncDisposable
         _lifetime.NotifyStopped();
     }
 
-    /// <summary>Stops the program, and disposes its services. This continues on the thread pool.</summary>
+    /// <summary>Stops the host and disposes its services, continuing on the thread pool.</summary>
     public async ValueTask DisposeAsync()
     {
         await StopAsync();
@@ -122,14 +122,14 @@ internal sealed class TestNodeHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends log messages to the loggers of the test.</summary>
+    /// <summary>Forwards log messages to the test's logger factory.</summary>
     private sealed class TestLoggerProvider(ILoggerFactory loggers) : ILoggerProvider
     {
         public ILogger CreateLogger(string categoryName) => loggers.CreateLogger(categoryName);
 
         public void Dispose()
         {
-            // The test disposes its loggers.
+            // The test owns the logger factory.
         }
     }
 }

@@ -4,11 +4,11 @@ using Swarm.Core;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Creates the mailboxes of a node from its start until it stops. After <see cref="KillAsync"/>, none of them runs code any longer, as if
-/// the node were a killed process. Thread-safe.
+/// Simulates a node's process by owning its mailboxes, all of which stop running code after <see cref="KillAsync"/>. This type is
+/// thread-safe.
 /// </summary>
-/// <param name="node">The name of the node. The names of its mailboxes start with it.</param>
-/// <param name="mailboxes">Creates the mailboxes of the cluster.</param>
+/// <param name="node">The node name, used as a prefix for mailbox names.</param>
+/// <param name="mailboxes">The cluster's mailbox factory.</param>
 internal sealed class TestNodeProcess(string node, TestClusterMailboxes mailboxes) : IMailboxFactory
 {
     private readonly Lock _lock = new();
@@ -20,8 +20,8 @@ internal sealed class TestNodeProcess(string node, TestClusterMailboxes mailboxe
 
     public Mailbox Create(string name) => new ProcessMailbox(this, mailboxes.Create($"{node}/{name}"));
 
-    /// <summary>Ends the process. Work that waits in a mailbox is lost.</summary>
-    /// <returns>A task that completes when the work in progress has ended.</returns>
+    /// <summary>Kills the simulated process, discarding any queued work.</summary>
+    /// <returns>A task that completes when the running work items have finished.</returns>
     public Task KillAsync()
     {
         lock (_lock)

@@ -7,7 +7,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Testing;
 
-/// <summary>Sends requests for the owner of a key to the test server, which has no port. Other requests use the network.</summary>
+/// <summary>Routes requests addressed to a key's owner to the in-memory test server. Other requests go over the network.</summary>
 internal sealed class TestServerKeyFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
 {
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) =>

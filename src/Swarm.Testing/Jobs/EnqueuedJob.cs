@@ -3,19 +3,19 @@ using Swarm.Jobs;
 
 namespace Swarm.Testing;
 
-/// <summary>A job that <see cref="FakeJobs"/> has received, after the middleware. Immutable.</summary>
-/// <typeparam name="TJob">The type of the job.</typeparam>
+/// <summary>An immutable record of a job captured by <see cref="FakeJobs"/> after enqueue middleware has run.</summary>
+/// <typeparam name="TJob">The job type.</typeparam>
 public sealed class EnqueuedJob<TJob>
 {
-    /// <summary>Gets the job as its handler would get it: it was converted to JSON and back.</summary>
+    /// <summary>Gets the job as its handler would receive it, after a JSON round trip.</summary>
     public required TJob Job { get; init; }
 
-    /// <summary>Gets the job id that the enqueue returned, or the schedule id.</summary>
+    /// <summary>Gets the ID returned when the job was enqueued, or the schedule ID for a recurring job.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Gets its options. <see cref="EnqueueOptions.UniqueKey"/> is null if the caller set none.</summary>
+    /// <summary>Gets the enqueue options. <see cref="EnqueueOptions.UniqueKey"/> is null unless the caller set it.</summary>
     public required EnqueueOptions Options { get; init; }
 
-    /// <summary>Gets the cron expression, if the application has set a schedule with this job. Otherwise null.</summary>
+    /// <summary>Gets the cron expression, or null if this is not a recurring job.</summary>
     public string? Cron { get; init; }
 }

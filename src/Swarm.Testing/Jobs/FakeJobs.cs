@@ -8,10 +8,10 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Receives the jobs of an application instead of a cluster, and runs them when the test says so. <c>AddFakeJobs</c> adds it to dependency
-/// injection. Thread-safe.
+/// A test double that captures enqueued jobs and runs them on demand, without a cluster. Register it with <c>AddFakeJobs</c>. This type is
+/// thread-safe.
 /// </summary>
-/// <remarks>It has no delays, retries, limits or unique keys. To test these, use <see cref="TestCluster"/>.</remarks>
+/// <remarks>Delays, retries, limits and unique keys are not simulated. Use <see cref="TestCluster"/> to test them.</remarks>
 public sealed class FakeJobs
 {
     internal const string NeedsCluster =
@@ -35,8 +35,10 @@ public sealed class FakeJobs
 
     private JobPipeline Pipeline => _services.GetRequiredService<JobPipeline>();
 
-    /// <summary>Gets all jobs of a type that were enqueued or set as a schedule, in their order. They stay in this list after they have run.</summary>
-    /// <typeparam name="TJob">The type of the jobs.</typeparam>
+    /// <summary>
+    /// Gets the enqueued and recurring jobs of a type in the order they were added, including those that have already run.
+    /// </summary>
+    /// <typeparam name="TJob">The job type.</typeparam>
     public IReadOnlyList<EnqueuedJob<TJob>> GetEnqueued<TJob>()
     {
         var jobs = new List<EnqueuedJob<TJob>>();
@@ -62,11 +64,13 @@ public sealed class FakeJobs
         return jobs;
     }
 
-    /// <summary>Runs one attempt of a job, with all middleware of the enqueue and of the attempt. The job is not in <see cref="GetEnqueued"/>.</summary>
-    /// <typeparam name="TJob">The type that selects the job kind.</typeparam>
-    /// <param name="options">Its options, such as the headers. Default: none.</param>
-    /// <param name="cancellationToken">The token of the handler.</param>
-    /// <returns>The attempt, with the result. The task has the exception of the handler.</returns>
+    /// <summary>
+    /// Runs a job once through the enqueue and execution middleware. The job does not appear in <see cref="GetEnqueued"/>.
+    /// </summary>
+    /// <typeparam name="TJob">The job type, which determines the job kind.</typeparam>
+    /// <param name="options">Optional enqueue settings, such as headers.</param>
+    /// <param name="cancellationToken">The token passed to the handler.</param>
+    /// <returns>The attempt and its result. If the handler throws, the exception is propagated.</returns>
     public async Task<JobAttempt> RunAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default)
     {
         var single = new FakeJobs(_services);
@@ -75,11 +79,13 @@ public sealed class FakeJobs
     }
 
     /// <summary>
-    /// Runs each enqueued job that has not run yet, once, in their order. So do the jobs that these add. A job waits until its
-    /// predecessor has succeeded here, and for its batch, which must be closed.
+    /// Runs each pending job once, in order, including jobs enqueued along the way. A continuation runs only after its parent has succeeded
+    /// or its batch has been closed and has finished.
     /// </summary>
-    /// <param name="cancellationToken">The token of the handlers.</param>
-    /// <returns>The number of jobs. The task has the first exception of a handler: that job has failed for good, and the others still wait.</returns>
+    /// <param name="cancellationToken">The token passed to the handlers.</param>
+    /// <returns>
+    /// The number of jobs run. If a handler throws, the exception is propagated, that job fails permanently, and the rest stay pending.
+    /// </returns>
     public async Task<int> RunAllAsync(CancellationToken cancellationToken = default)
     {
         int count = 0;

@@ -8,13 +8,13 @@ using Swarm.Store.Internal;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Runs a <see cref="SimulatedCluster"/> with requests and faults that a seed selects. Then the faults end. The cluster must converge and
-/// become idle.
+/// Subjects a <see cref="SimulatedCluster"/> to seeded random requests and faults, then verifies that it converges and goes idle once the
+/// faults stop.
 /// </summary>
 /// <remarks>
-/// Requests create, scale, update, remove and recreate services, and drain and activate nodes. Faults: tasks fail. Workers crash and restart,
-/// also while they join. Messages are lost or slow. Links fail in one or both directions. Clocks differ. The manager loses its leadership
-/// while entries are in flight. A <see cref="ClusterHistoryChecker"/> checks each committed entry.
+/// Requests create, scale, update, remove and recreate services, and drain and activate nodes. Faults include task failures, node crashes
+/// (even while joining), lost or delayed messages, one-way and two-way partitions, clock skew, and leadership loss with entries in flight.
+/// A <see cref="ClusterHistoryChecker"/> checks every committed entry.
 /// </remarks>
 public sealed class ClusterScenario
 {
@@ -36,7 +36,7 @@ public sealed class ClusterScenario
     private int _requests;
 
     /// <summary>Creates a scenario.</summary>
-    /// <param name="options">The size of the cluster, and the number of faults.</param>
+    /// <param name="options">The cluster size and fault settings.</param>
     public ClusterScenario(ClusterScenarioOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -59,12 +59,12 @@ public sealed class ClusterScenario
         _random = _cluster.Loop.ForkRandom();
     }
 
-    /// <summary>Gets the cluster of this scenario.</summary>
+    /// <summary>Gets the simulated cluster.</summary>
     public SimulatedCluster Cluster => _cluster;
 
     /// <summary>Runs the complete scenario.</summary>
     /// <exception cref="InvalidOperationException">
-    /// The cluster broke a rule, did not converge or did not become idle. The message names the seed.
+    /// The cluster violated an invariant, or failed to converge or go idle. The message includes the seed.
     /// </exception>
     public ClusterScenarioResult Run()
     {
@@ -77,7 +77,7 @@ public sealed class ClusterScenario
         }
         catch (Exception e) when (e is InvalidOperationException or TimeoutException or SwarmException)
         {
-            // The errors of the simulated cluster already name the seed.
+            // Errors from the simulated cluster already include the seed, so avoid repeating it.
             string seed = $"seed {_options.Seed}: ";
             throw new InvalidOperationException(seed + e.Message.Replace(seed, "", StringComparison.Ordinal), e);
         }
@@ -105,7 +105,7 @@ public sealed class ClusterScenario
             RunRandomStep();
             _checker.Check();
 
-            // The last faults come without pauses. So some of them are always active when the faults end.
+            // Inject the last faults back to back so that some are still active when recovery begins.
             if (round < _options.Faults - BurstFaults)
             {
                 _cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20)));
@@ -114,8 +114,7 @@ public sealed class ClusterScenario
             }
         }
 
-        // These tasks fail before the faults end, and the managers need time to receive the reports. Otherwise the cluster could look
-        // converged too early.
+        // Give the failure reports time to reach the manager, or the cluster could appear to have converged too early.
         FailTasks();
         _cluster.Loop.RunFor(TimeSpan.FromMilliseconds(100));
         DateTimeOffset faultsEnded = EndFaults();
@@ -142,7 +141,7 @@ public sealed class ClusterScenario
         );
     }
 
-    // A replica on trial is quarantined as soon as its crashed node returns.
+    // A replica on probation is quarantined as soon as its crashed node returns.
     private TimeSpan GetLongestQuarantine() =>
         _cluster
             .State.All<ClusterTask>()
@@ -219,7 +218,7 @@ public sealed class ClusterScenario
         _cluster.Network.Options.MaxDelay = slow ? TimeSpan.FromSeconds(2) : TimeSpan.FromMilliseconds(5);
     }
 
-    // The term ends while the manager writes the request, or while the controllers write the changes that follow from it.
+    // Aims to lose leadership while the request or the resulting controller changes are being written.
     private void LoseLeadershipDuring(Action request)
     {
         Count("leadership lost");
@@ -227,7 +226,7 @@ public sealed class ClusterScenario
         request();
     }
 
-    // The power fails while the controllers write the changes that follow from a request.
+    // Cuts the power while the controllers are writing in response to a request.
     private void CrashManager()
     {
         Count("manager crashes");
@@ -303,7 +302,7 @@ public sealed class ClusterScenario
         RequireNameConflict(spec);
     }
 
-    // As soon as the response arrives, no other service can use the name.
+    // The name must be reserved by the time the create call returns.
     private void RequireNameConflict(ServiceSpec spec)
     {
         try
@@ -415,10 +414,10 @@ public sealed class ClusterScenario
         }
     }
 
-    // An idle cluster still sends heartbeats, but it must not write anything.
+    // An idle cluster still sends heartbeats but must not write to the store.
     private void RequireIdle()
     {
-        // A worker that crashed while it joined can leave a node without a description. The leader removes it after ten minutes.
+        // A worker that crashed while joining can leave behind a node with no description, which the leader removes after ten minutes.
         if (!_cluster.Loop.RunUntil(() => _cluster.State.All<Node>().All(static n => n.Description is not null), TimeSpan.FromMinutes(15)))
         {
             throw new InvalidOperationException($"seed {_options.Seed}: a node that never opened a session is still in the cluster");
@@ -444,20 +443,17 @@ public sealed class ClusterScenario
     }
 }
 
-/// <summary>
-/// Calls the managers of a simulated cluster. Repeats a call while the cluster has no leader or the outcome of the call is unknown, as a
-/// client should do.
-/// </summary>
-/// <param name="count">Counts what happened. The parameter is its name.</param>
+/// <summary>Calls a simulated cluster's manager, retrying as a client should when there is no leader or the outcome is unknown.</summary>
+/// <param name="count">Increments a named counter.</param>
 internal sealed class RepeatedCalls(SimulatedCluster cluster, Action<string> count)
 {
     private const int MaxAttempts = 30;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Runs a call, and repeats it if necessary.</summary>
+    /// <summary>Runs a call with retries.</summary>
     /// <param name="findResult">
-    /// Finds the result if an earlier attempt with an unknown outcome has succeeded. The parameter is the error of the last attempt, for
-    /// example because the name is in use. It returns null if the error has another reason.
+    /// Recovers the result when a retry fails because an earlier attempt actually succeeded, for example with a name conflict. It receives
+    /// the error and returns null if the error is unrelated.
     /// </param>
     public T Run<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null)
     {

@@ -4,35 +4,37 @@ namespace Swarm.Testing;
 /// <summary>Options for a <see cref="ClusterScenario"/>.</summary>
 public sealed class ClusterScenarioOptions
 {
-    /// <summary>The seed. The same seed gives the same run.</summary>
-    /// <value>Default: 1.</value>
+    /// <summary>Gets or sets the random seed. The same seed reproduces the same run.</summary>
+    /// <value>The default is 1.</value>
     public ulong Seed { get; set; } = 1;
 
-    /// <summary>The number of nodes, including the manager.</summary>
-    /// <value>Default: 3. At least 2.</value>
+    /// <summary>Gets or sets the number of nodes, including the manager.</summary>
+    /// <value>Must be at least 2. The default is 3.</value>
     public int Nodes { get; set; } = 3;
 
-    /// <summary>The initial number of tasks in three replicated services. A global service adds one task for each node.</summary>
-    /// <value>Default: 300. At least 3.</value>
+    /// <summary>
+    /// Gets or sets the initial number of tasks, split across three replicated services. A global service adds one more per node.
+    /// </summary>
+    /// <value>Must be at least 3. The default is 300.</value>
     public int Tasks { get; set; } = 300;
 
-    /// <summary>The number of requests and faults before the faults end.</summary>
-    /// <value>Default: 30. At least 4.</value>
+    /// <summary>Gets or sets the number of requests and faults to inject.</summary>
+    /// <value>Must be at least 4. The default is 30.</value>
     public int Faults { get; set; } = 30;
 
-    /// <summary>The probability that a message is lost, and the probability that a message breaks its connection.</summary>
-    /// <value>Default: 0.01. Range: 0 … 1.</value>
+    /// <summary>Gets or sets the per-message probability used for both message loss and connection resets.</summary>
+    /// <value>From 0 to 1. The default is 0.01.</value>
     public double LossProbability { get; set; } = 0.01;
 
-    /// <summary>The maximum time from a write to its commit in the manager's log.</summary>
-    /// <value>Default: 50 ms.</value>
+    /// <summary>Gets or sets the maximum commit latency of the manager's log.</summary>
+    /// <value>The default is 50 ms.</value>
     public TimeSpan MaxCommitDelay { get; set; } = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The maximum difference between the clock of a worker and the clock of the manager, in both directions.</summary>
-    /// <value>Default: 5 min.</value>
+    /// <summary>Gets or sets the maximum clock skew between a worker and the manager, in either direction.</summary>
+    /// <value>The default is 5 minutes.</value>
     public TimeSpan MaxClockOffset { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>The maximum simulated time from the end of the faults to convergence, not counting a quarantine of replicas.</summary>
-    /// <value>Default: 5 min.</value>
+    /// <summary>Gets or sets the simulated time allowed for convergence after faults stop, excluding any replica quarantine.</summary>
+    /// <value>The default is 5 minutes.</value>
     public TimeSpan ConvergeTimeout { get; set; } = TimeSpan.FromMinutes(5);
 }

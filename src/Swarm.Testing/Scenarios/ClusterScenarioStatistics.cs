@@ -5,15 +5,15 @@ using System.Text;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Counts what happened in many runs of <see cref="ClusterScenario"/>. The counts show whether the runs test enough: a scenario without faults
-/// always passes. Immutable.
+/// Immutable statistics across <see cref="ClusterScenario"/> runs. Use them to confirm that faults were actually exercised, since a
+/// fault-free scenario passes trivially.
 /// </summary>
 public sealed class ClusterScenarioStatistics
 {
     private readonly SortedDictionary<string, long[]> _sorted = new(StringComparer.Ordinal);
 
-    /// <summary>Creates the statistics of some results.</summary>
-    /// <param name="results">The results, one for each seed. At least one.</param>
+    /// <summary>Aggregates scenario results.</summary>
+    /// <param name="results">One result per seed. Must not be empty.</param>
     /// <exception cref="ArgumentException">There are no results.</exception>
     public ClusterScenarioStatistics(IEnumerable<ClusterScenarioResult> results)
     {
@@ -38,16 +38,18 @@ public sealed class ClusterScenarioStatistics
     /// <summary>Gets the number of runs.</summary>
     public int Runs { get; }
 
-    /// <summary>Gets the names of all counts.</summary>
+    /// <summary>Gets the counter names.</summary>
     public IReadOnlyCollection<string> Names => _sorted.Keys;
 
-    /// <summary>Gets the median of a count over all runs.</summary>
-    /// <param name="name">The name of the count, for example a kind of fault.</param>
-    /// <returns>The median; 0 if no run has this count.</returns>
+    /// <summary>Gets a counter's median across all runs.</summary>
+    /// <param name="name">The counter name, such as a fault kind.</param>
+    /// <returns>The median, or 0 if no run recorded the counter.</returns>
     public long Median(string name) => _sorted.TryGetValue(name, out long[]? counts) ? counts[(counts.Length - 1) / 2] : 0;
 
-    /// <summary>Gets a table of all counts: min, median, max, total, and the number of runs without it.</summary>
-    /// <returns>The table, with one line for each name.</returns>
+    /// <summary>
+    /// Formats a table of each counter's minimum, median, maximum and total, and the number of runs in which it was zero.
+    /// </summary>
+    /// <returns>The table, with one row per counter.</returns>
     public override string ToString()
     {
         var text = new StringBuilder();

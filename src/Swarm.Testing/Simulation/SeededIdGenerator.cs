@@ -4,8 +4,8 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
-/// <summary>Creates ids from a seeded random number stream. Equal streams have equal ids. Thread-safe.</summary>
-/// <param name="random">The stream. Its owner can also use it, but not while another thread creates an id.</param>
+/// <summary>Generates reproducible IDs from a seeded random number stream. This type is thread-safe.</summary>
+/// <param name="random">The stream. The caller may keep using it, but not concurrently with ID generation.</param>
 internal sealed class SeededIdGenerator(SeededRandom random) : IIdGenerator
 {
     private readonly Lock _gate = new();

@@ -5,8 +5,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Decides what happens to each message between simulated hosts: delay, loss, a broken connection or a partition. A host can always reach
-/// itself. Only the thread of the <see cref="SimulationLoop"/> can use it.
+/// Simulates latency, message loss, connection resets and partitions between hosts. A host can always reach itself. Use it only from the
+/// <see cref="SimulationLoop"/> thread.
 /// </summary>
 public sealed class SimulatedNetwork : ILinkPolicy
 {
@@ -18,7 +18,9 @@ public sealed class SimulatedNetwork : ILinkPolicy
     private readonly SortedSet<string> _isolated = new(StringComparer.Ordinal);
 
     /// <summary>Creates a network without partitions.</summary>
-    /// <param name="options">The faults of the network. You can change them during the simulation. Null: the defaults.</param>
+    /// <param name="options">
+    /// The latency and fault settings, or null to use the defaults. They can be changed during the simulation.
+    /// </param>
     public SimulatedNetwork(SimulationLoop loop, SimulatedNetworkOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(loop);
@@ -28,7 +30,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
         Options.Validate();
     }
 
-    /// <summary>Gets the faults of the network. You can change them during the simulation.</summary>
+    /// <summary>Gets the latency and fault settings, which can be changed during the simulation.</summary>
     public SimulatedNetworkOptions Options { get; }
 
     /// <summary>Gets the number of messages that were sent.</summary>
@@ -82,7 +84,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
         _loop.Trace.Note($"{_loop.Now:O} isolate {host}");
     }
 
-    /// <summary>Ends all partitions, blocks and size limits.</summary>
+    /// <summary>Removes all partitions, connection blocks and size limits.</summary>
     public void Heal()
     {
         _cut.Clear();
@@ -92,7 +94,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
         _loop.Trace.Note($"{_loop.Now:O} heal");
     }
 
-    /// <summary>Ends all partitions, random losses and broken connections.</summary>
+    /// <summary>Heals the network and disables random message loss and connection resets.</summary>
     public void StopFaults()
     {
         Heal();
@@ -114,7 +116,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
         }
 
         Sent++;
-        // Always draw all three numbers. So a change of one probability does not change the other numbers.
+        // Always draw all three numbers, so that changing one probability doesn't shift the random sequence.
         TimeSpan delay = _random.NextTimeSpan(Options.MinDelay, Options.MaxDelay);
         double loss = _random.NextDouble();
         double reset = _random.NextDouble();

@@ -1,26 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>Options for the faults of a <see cref="SimulatedNetwork"/>.</summary>
+/// <summary>Latency and fault options for a <see cref="SimulatedNetwork"/>.</summary>
 public sealed class SimulatedNetworkOptions
 {
-    /// <summary>Gets or sets the minimum time from sending to receiving.</summary>
-    /// <value>100 µs by default.</value>
+    /// <summary>Gets or sets the minimum one-way latency.</summary>
+    /// <value>The default is 100 µs.</value>
     public TimeSpan MinDelay { get; set; } = TimeSpan.FromMicroseconds(100);
 
-    /// <summary>Gets or sets the maximum time from sending to receiving.</summary>
-    /// <value>5 ms by default. At least <see cref="MinDelay"/>.</value>
+    /// <summary>Gets or sets the maximum one-way latency.</summary>
+    /// <value>Must be at least <see cref="MinDelay"/>. The default is 5 ms.</value>
     public TimeSpan MaxDelay { get; set; } = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>Gets or sets the probability that a message is lost. All later messages on its connection are then also lost.</summary>
-    /// <value>0 by default. From 0 to 1.</value>
+    /// <summary>Gets or sets the probability that a message is lost, along with all later messages on the same connection.</summary>
+    /// <value>From 0 to 1. The default is 0.</value>
     public double LossProbability { get; set; }
 
-    /// <summary>Gets or sets the probability that a message breaks its connection.</summary>
-    /// <value>0 by default. From 0 to 1.</value>
+    /// <summary>Gets or sets the probability that a message triggers a connection reset.</summary>
+    /// <value>From 0 to 1. The default is 0.</value>
     public double ResetProbability { get; set; }
 
-    /// <summary>Checks the options.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {

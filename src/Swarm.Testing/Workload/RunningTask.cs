@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>A task that really runs in a test cluster.</summary>
+/// <summary>A task that is currently executing in a test cluster.</summary>
 public sealed class RunningTask
 {
     internal RunningTask(string node, string serviceId, ulong slot, string taskId)
@@ -12,18 +12,18 @@ public sealed class RunningTask
         TaskId = taskId;
     }
 
-    /// <summary>Gets the name of the node.</summary>
+    /// <summary>Gets the name of the node running the task.</summary>
     public string Node { get; }
 
-    /// <summary>Gets the id of the service.</summary>
+    /// <summary>Gets the service ID.</summary>
     public string ServiceId { get; }
 
-    /// <summary>Gets the slot in the service, from 1; 0 for a task of a global service.</summary>
+    /// <summary>Gets the one-based slot number, or 0 if the service is global.</summary>
     public ulong Slot { get; }
 
-    /// <summary>Gets the id of the task.</summary>
+    /// <summary>Gets the task ID.</summary>
     public string TaskId { get; }
 
-    // Completes when the task is cancelled, or when a test ends it. Continuations run in the mailbox of the task.
+    // Signaled when the task is canceled or a test completes or fails it. Continuations run on the task's mailbox.
     internal TaskCompletionSource Failure { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

@@ -6,15 +6,15 @@ using Swarm.Runtime;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Records the tasks that really run on all nodes of a test cluster. Tests compare them with the state that the managers store.
-/// Thread-safe.
+/// Tracks which tasks are actually running across a test cluster, so tests can compare them with the managers' stored state. This class is
+/// thread-safe.
 /// </summary>
 public sealed class TestWorkload
 {
-    /// <summary>The name of this workload in the in-process executor of each node.</summary>
+    /// <summary>The name under which this workload is registered with each node's in-process executor.</summary>
     public const string Name = "workload";
 
-    /// <summary>The name of the secret that tasks read if they refer to any secret.</summary>
+    /// <summary>The name of the secret that a task reads if it has any secret references.</summary>
     public const string SecretName = "workload-secret";
 
     private readonly Lock _gate = new();
@@ -25,7 +25,7 @@ public sealed class TestWorkload
     private long _secretsRead;
     private long _secretsMissing;
 
-    /// <summary>Gets the tasks that run now, ordered by task id.</summary>
+    /// <summary>Gets the currently running tasks, ordered by task ID.</summary>
     public IReadOnlyList<RunningTask> Running
     {
         get
@@ -37,7 +37,7 @@ public sealed class TestWorkload
         }
     }
 
-    /// <summary>Gets the number of tasks that were started.</summary>
+    /// <summary>Gets the number of distinct tasks started so far.</summary>
     public int Started
     {
         get
@@ -49,23 +49,23 @@ public sealed class TestWorkload
         }
     }
 
-    /// <summary>Gets how often a task was started a second time. Must be 0, because a node starts each task only once.</summary>
+    /// <summary>Gets the number of duplicate task starts. This should always be 0, because a node starts each task only once.</summary>
     public long StartedTwice => Interlocked.Read(ref _startedTwice);
 
-    /// <summary>Gets how often a task found its secret <see cref="SecretName"/> when it started.</summary>
+    /// <summary>Gets the number of times a task successfully read the <see cref="SecretName"/> secret at startup.</summary>
     public long SecretsRead => Interlocked.Read(ref _secretsRead);
 
     /// <summary>
-    /// Gets how often a task did not find its secret <see cref="SecretName"/> when it started. Must be 0, because a node receives secrets
-    /// before the tasks that need them.
+    /// Gets the number of times the <see cref="SecretName"/> secret was missing at task startup. This should always be 0, because nodes
+    /// receive secrets before the tasks that need them.
     /// </summary>
     public long SecretsMissing => Interlocked.Read(ref _secretsMissing);
 
-    /// <summary>Creates the specification of a service whose tasks run this workload.</summary>
+    /// <summary>Creates a spec for a service that runs this workload.</summary>
     /// <param name="name">The name of the service.</param>
-    /// <param name="replicas">The number of replicas; null for a global service.</param>
-    /// <param name="configure">Changes the specification before it is returned.</param>
-    /// <returns>The specification.</returns>
+    /// <param name="replicas">The number of replicas, or null for a global service.</param>
+    /// <param name="configure">An optional callback to customize the spec.</param>
+    /// <returns>The service spec.</returns>
     public static ServiceSpec Service(string name, ulong? replicas, Action<ServiceSpec>? configure = null)
     {
         var spec = new ServiceSpec
@@ -86,7 +86,7 @@ public sealed class TestWorkload
         return spec;
     }
 
-    /// <summary>Registers the workload with the executor of a node.</summary>
+    /// <summary>Registers the workload with a node's executor.</summary>
     /// <param name="node">The name of the node.</param>
     public void RegisterOn(InProcessExecutor executor, string node)
     {
@@ -95,8 +95,8 @@ public sealed class TestWorkload
     }
 
     /// <summary>Makes a running task fail.</summary>
-    /// <param name="taskId">The id of the task.</param>
-    /// <returns>False if the task does not run.</returns>
+    /// <param name="taskId">The task ID.</param>
+    /// <returns>False if the task is not running; otherwise, true.</returns>
     public bool Fail(string taskId)
     {
         RunningTask? task;
@@ -108,9 +108,9 @@ public sealed class TestWorkload
         return task?.Failure.TrySetException(new InvalidOperationException("the test made this task fail")) ?? false;
     }
 
-    /// <summary>Ends a running task without an error, as the work of a batch job does.</summary>
-    /// <param name="taskId">The id of the task.</param>
-    /// <returns>False if the task does not run.</returns>
+    /// <summary>Completes a running task successfully, simulating a finished batch job.</summary>
+    /// <param name="taskId">The task ID.</param>
+    /// <returns>False if the task is not running; otherwise, true.</returns>
     public bool Complete(string taskId)
     {
         RunningTask? task;
@@ -122,7 +122,7 @@ public sealed class TestWorkload
         return task?.Failure.TrySetResult() ?? false;
     }
 
-    /// <summary>Removes the tasks of a crashed node.</summary>
+    /// <summary>Stops tracking a crashed node's tasks.</summary>
     /// <param name="node">The name of the node.</param>
     public void Crash(string node)
     {
@@ -136,18 +136,17 @@ public sealed class TestWorkload
         }
     }
 
-    // Whether the tasks of a service run this workload.
     internal static bool IsRunBy(Service service) =>
         service.Spec.Task is { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic } task
         && task.Generic.Payload?.TryUnpack(out Api.Ext.InProcessSpec spec) == true
         && spec.Name == Name;
 
-    // Raised after a task started or ended, on the thread of the task.
+    // Raised on the task's thread after it starts or stops.
     internal event Action? Changed;
 
     internal void RaiseChanged() => Changed?.Invoke();
 
-    // Increases when a task starts or ends.
+    // Incremented whenever a task starts or stops.
     internal long Version => Interlocked.Read(ref _version);
 
     private static bool HasSecret(InProcessTaskContext context)

@@ -6,9 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>
-/// A text with fields of an object, in the template language of Go that <c>docker --format</c> uses: <c>{{.Name}}</c>. Not thread-safe.
-/// </summary>
+/// <summary>A Go template such as <c>{{.Name}}</c>, as used by <c>docker --format</c>. Not thread-safe.</summary>
 internal sealed partial class Template : GoTemplate
 {
     private const string TablePrefix = "table ";
@@ -40,19 +38,19 @@ internal sealed partial class Template : GoTemplate
     }
 
     /// <summary>
-    /// Gets whether the output is a table with headings. Such a template starts with <c>table</c>, and tabs separate its columns.
+    /// Gets whether the template starts with <c>table</c>, which prints its tab-separated fields as columns with headings.
     /// </summary>
     public bool IsTable { get; }
 
     /// <summary>Parses a template.</summary>
-    /// <param name="text">The template. The two characters <c>\t</c> mean a tab, and <c>\n</c> a line break.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the template is invalid. The message contains the reason.</exception>
+    /// <param name="text">The template, which may contain <c>\t</c> and <c>\n</c> escapes.</param>
+    /// <exception cref="SwarmException">The template is invalid (InvalidArgument).</exception>
     public static Template Parse(string text)
     {
         var template = new Template(text);
         try
         {
-            // This reads all of the text, and needs no object.
+            // Formatting the headings validates the whole template without needing any data.
             template.FormatHeadings([]);
             return template;
         }
@@ -62,12 +60,12 @@ internal sealed partial class Template : GoTemplate
         }
     }
 
-    /// <summary>Creates an error about a template.</summary>
+    /// <summary>Creates an exception for an invalid template.</summary>
     public static SwarmException Invalid(string reason) => new(SwarmErrorCode.InvalidArgument, "the template is invalid: " + reason);
 
-    /// <summary>Writes an object with this template.</summary>
-    /// <param name="data">The object: a message or a <see cref="TableRow"/>.</param>
-    /// <returns>The text.</returns>
+    /// <summary>Renders the template for an object.</summary>
+    /// <param name="data">A message or a <see cref="TableRow"/>.</param>
+    /// <returns>The rendered text.</returns>
     /// <exception cref="SwarmException">The template uses a field that the object does not have.</exception>
     public string Format(object data)
     {
@@ -75,8 +73,8 @@ internal sealed partial class Template : GoTemplate
         return Run(_text, data);
     }
 
-    /// <summary>Gets the headings of a table. The last field of an expression gives its heading.</summary>
-    /// <param name="columns">The headings of the columns that the command prints without a template.</param>
+    /// <summary>Gets the table headings, each derived from the last field name in its expression.</summary>
+    /// <param name="columns">The command's default column headings.</param>
     /// <returns>The headings, separated by tabs.</returns>
     public string FormatHeadings(IReadOnlyList<string> columns) => Run(_text, describe: action =>
         {
@@ -123,7 +121,7 @@ internal sealed partial class Template : GoTemplate
 
     protected override IEnumerable<object?> ElementsOf(object? value) => IsTrue(value) ? TemplateValues.ItemsOf(value) : [];
 
-    // Spaces between words are optional here, as in {{-json.Name-}}.
+    // Whitespace between tokens is optional, as in {{-json.Name-}}.
     protected override string Normalize(string action) =>
         string.Join(
             ' ',
@@ -134,7 +132,7 @@ internal sealed partial class Template : GoTemplate
                 )
         );
 
-    // An element that does not exist is not an error, because labels are often set on only some objects.
+    // A missing element isn't an error, because a label is often set on only some objects.
     private static object? Find(object? container, object? key) =>
         (container, key) switch
         {

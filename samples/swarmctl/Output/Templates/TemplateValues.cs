@@ -12,17 +12,17 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Reads and formats the values that templates use: messages, rows of tables, lists, maps and simple values.</summary>
+/// <summary>Reads and formats template values: messages, table rows, lists, maps and scalars.</summary>
 internal static class TemplateValues
 {
-    // As in docker's output, the name and the labels are fields of the spec. For short templates, they are also fields of the object.
+    // Fields of these nested messages are promoted to their parent, so both Docker's .Spec.Name and the shorter .Name work.
     private static readonly string[] _included = ["annotations", "spec"];
 
-    /// <summary>Gets a field.</summary>
-    /// <param name="value">The value that has the field. Null if it is not set.</param>
-    /// <param name="name">The name of the field, in any case.</param>
-    /// <returns>The field. Null if it is not set.</returns>
-    /// <exception cref="SwarmException">The value does not have such a field. The message lists the existing fields.</exception>
+    /// <summary>Gets a field's value by name.</summary>
+    /// <param name="value">The object that contains the field, or null.</param>
+    /// <param name="name">The case-insensitive field name.</param>
+    /// <returns>The field's value, or null if it is not set.</returns>
+    /// <exception cref="SwarmException">The field doesn't exist. The message lists the available fields.</exception>
     public static object? Get(object? value, string name)
     {
         switch (Unwrap(value))
@@ -62,8 +62,8 @@ internal static class TemplateValues
         }
     }
 
-    /// <summary>Formats a value for people.</summary>
-    /// <returns>The text; empty if the value is not set.</returns>
+    /// <summary>Formats a value for display.</summary>
+    /// <returns>The formatted value, or an empty string for null.</returns>
     public static string Format(object? value) =>
         value switch
         {
@@ -81,7 +81,7 @@ internal static class TemplateValues
             _ => value.ToString() ?? "",
         };
 
-    /// <summary>Formats a value as JSON in one line.</summary>
+    /// <summary>Formats a value as single-line JSON.</summary>
     /// <returns>The JSON text.</returns>
     public static string ToJson(object? value) =>
         value switch
@@ -95,8 +95,8 @@ internal static class TemplateValues
             _ => Quote(Format(value)),
         };
 
-    /// <summary>Gets whether a value is set: not empty, not false and not 0.</summary>
-    /// <returns>True if it is set.</returns>
+    /// <summary>Evaluates a value as a condition.</summary>
+    /// <returns>True unless the value is null, empty, false or 0.</returns>
     public static bool IsTrue(object? value) =>
         value switch
         {
@@ -106,8 +106,8 @@ internal static class TemplateValues
             _ => Format(value) is not ("" or "false" or "0"),
         };
 
-    /// <summary>Gets the elements of a list, or the values of a map, ordered by key.</summary>
-    /// <param name="value">The list or map. Null for none.</param>
+    /// <summary>Gets a list's elements, or a map's values in key order.</summary>
+    /// <param name="value">The list or map. Null is treated as empty.</param>
     /// <returns>The elements.</returns>
     /// <exception cref="SwarmException">The value is not a list or map.</exception>
     public static IEnumerable<object?> ItemsOf(object? value) =>
@@ -175,27 +175,27 @@ internal static class TemplateValues
     private static string Quote(string text) => $"\"{JsonEncodedText.Encode(text, JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"";
 }
 
-/// <summary>A row of a table, as the data of a template. Templates can also use the fields of the object behind the row.</summary>
-/// <param name="headings">The headings of the table.</param>
-/// <param name="cells">The cells. Each heading has one.</param>
-/// <param name="source">The object. Null for none.</param>
+/// <summary>Exposes a table row's columns, and the fields of its underlying object, to a template.</summary>
+/// <param name="headings">The column headings.</param>
+/// <param name="cells">The cells, one per heading.</param>
+/// <param name="source">The underlying object, if any.</param>
 internal sealed class TableRow(IReadOnlyList<string> headings, IReadOnlyList<string> cells, IMessage? source)
 {
-    /// <summary>Gets the object behind the row. Null for none.</summary>
+    /// <summary>Gets the row's underlying object, if any.</summary>
     public IMessage? Source => source;
 
-    /// <summary>Gets the names and the values of the columns. A name is the heading without spaces, as in <c>docker --format</c>.</summary>
+    /// <summary>Gets the column names and values. As in <c>docker --format</c>, a name is the heading with spaces removed.</summary>
     public IEnumerable<(string Name, string Value)> Columns => headings.Select(NameOf).Zip(cells);
 
-    /// <summary>Checks whether a name in a template means a column.</summary>
-    /// <param name="heading">The heading of the column.</param>
-    /// <param name="name">The name, in any case.</param>
-    /// <returns>True if it is the same.</returns>
+    /// <summary>Checks whether a template field name refers to a column.</summary>
+    /// <param name="heading">The column heading.</param>
+    /// <param name="name">The case-insensitive name.</param>
+    /// <returns>True if the name matches the heading.</returns>
     public static bool IsColumn(string heading, string name) => string.Equals(NameOf(heading), name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Gets the value of a column.</summary>
-    /// <param name="name">The name, in any case.</param>
-    /// <returns>False if the table does not have this column.</returns>
+    /// <param name="name">The case-insensitive name.</param>
+    /// <returns>False if there is no such column.</returns>
     public bool TryGet(string name, [NotNullWhen(true)] out string? value)
     {
         for (int i = 0; i < headings.Count; i++)

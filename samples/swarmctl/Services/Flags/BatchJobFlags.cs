@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for batch jobs: their limits, schedule and history.</summary>
+/// <summary>Flags for a batch job's limits, schedule and history.</summary>
 internal sealed class BatchJobFlags
 {
     private readonly Option<ulong?> _maxConcurrent = Flag.Number(
@@ -42,12 +42,12 @@ internal sealed class BatchJobFlags
         "Number of runs whose tasks and logs are kept (default: the task history limit of the cluster)"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Symbol> All => [_maxConcurrent, _cron, _timeZone, _overlap, _deadline, _pause, _resume, _history];
 
-    /// <summary>Changes a batch job as the flags say.</summary>
+    /// <summary>Applies the flags to a batch job.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The spec. It has its mode and annotations.</param>
+    /// <param name="spec">The service spec, with its mode and annotations already set.</param>
     /// <exception cref="SwarmException">The service is not a batch job, or a value is invalid.</exception>
     public void Apply(ParseResult result, ServiceSpec spec)
     {

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for updates that first replace only some tasks.</summary>
+/// <summary>Flags for canary updates, which replace a subset of tasks first.</summary>
 internal sealed class CanaryFlags
 {
     private readonly Option<ulong?> _count = Flag.Number(
@@ -18,12 +18,12 @@ internal sealed class CanaryFlags
         "Continue an update when its canaries have run for this time without a failure (default 0s: never)"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Symbol> All => [_count, _promoteAfter];
 
-    /// <summary>Changes the labels of a service as the flags say.</summary>
+    /// <summary>Applies the flags to a service's labels.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The spec of the service.</param>
+    /// <param name="spec">The service spec.</param>
     public void Apply(ParseResult result, ServiceSpec spec) =>
         new ServiceBuilder(spec).ChangeCanary(result.GetValue(_count), result.GetValue(_promoteAfter));
 }

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Flags of <c>docker service</c> for containers that SwarmKit's swarmctl does not have.</summary>
+/// <summary>Container flags from <c>docker service</c> that SwarmKit's swarmctl lacks.</summary>
 internal sealed class ContainerFlags
 {
     private readonly EditFlags _group = Values("--group", "additional groups of the user", "group");
@@ -75,16 +75,16 @@ internal sealed class ContainerFlags
         "size"
     );
 
-    /// <summary>Gets the flags for the labels of the containers.</summary>
+    /// <summary>Gets the container label flags.</summary>
     public EditFlags Label { get; } = new(Flag.Pairs, "--container-label", "container labels", EditFlags.KeyOf);
 
     /// <summary>Gets the flag that removes mounts.</summary>
     public Option<string[]> RemoveMount { get; } = Flag.Texts("--mount-rm", "Remove the mount with this path in the container", "target");
 
-    /// <summary>Gets the flags for the health check.</summary>
+    /// <summary>Gets the health check flags.</summary>
     public HealthFlags Health { get; } = new();
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All =>
         [
             .. Lists.Select(static l => l.Replace),
@@ -101,14 +101,14 @@ internal sealed class ContainerFlags
             .. Health.All,
         ];
 
-    /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
+    /// <summary>Gets the update-only flags that add or remove individual values.</summary>
     public IEnumerable<Option> Edits => [.. Lists.SelectMany(static l => l.Edits), RemoveMount];
 
     private EditFlags[] Lists => [Label, _group, _dns, _dnsSearch, _dnsOption, _sysctl];
 
-    /// <summary>Changes a container as the flags say.</summary>
+    /// <summary>Applies the flags to a container spec.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="builder">The builder that changes this container.</param>
+    /// <param name="builder">A builder that wraps the same container spec.</param>
     public void Apply(ParseResult result, ContainerSpec container, ContainerBuilder builder)
     {
         ApplyLabels(result, container.Labels);
@@ -184,7 +184,7 @@ internal sealed class ContainerFlags
         }
     }
 
-    // As in 'docker run', the value is the path of a file with the profile.
+    // As in 'docker run', the seccomp value is the path to a profile file.
     private static string WithProfile(string text)
     {
         const string Seccomp = "seccomp=";

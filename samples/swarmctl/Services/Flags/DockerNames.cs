@@ -3,7 +3,7 @@ using System.CommandLine;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The names that <c>docker service</c> has for flags of SwarmKit's tool. Users can use both names.</summary>
+/// <summary>Registers <c>docker service</c> flag names as aliases for their SwarmKit equivalents.</summary>
 internal static class DockerNames
 {
     private static readonly Dictionary<string, string[]> _names = new(StringComparer.Ordinal)
@@ -26,8 +26,8 @@ internal static class DockerNames
         ["--user"] = ["-u"],
     };
 
-    /// <summary>Adds the names of docker to flags.</summary>
-    /// <param name="symbols">The flags and arguments of a command.</param>
+    /// <summary>Adds the Docker aliases to matching flags.</summary>
+    /// <param name="symbols">The command's flags and arguments.</param>
     /// <returns>The same flags and arguments.</returns>
     public static IEnumerable<Symbol> AddTo(IEnumerable<Symbol> symbols)
     {

@@ -6,7 +6,7 @@ using Swarm.Core;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The flags for environment variables. As in docker, a name without a value gets the value of this program's own variable.
+/// Flags for environment variables. As in Docker, a name without a value inherits its value from the current environment.
 /// </summary>
 internal sealed class EnvironmentFlags
 {
@@ -20,10 +20,10 @@ internal sealed class EnvironmentFlags
     /// <summary>Gets the flag that replaces all variables.</summary>
     public Option<string[]> Replace => _variables.Replace;
 
-    /// <summary>Gets the flags that change single variables. A new service does not need them.</summary>
+    /// <summary>Gets the update-only flags that add or remove individual variables.</summary>
     public IEnumerable<Option> Edits => _variables.Edits;
 
-    /// <summary>Gets the flag that reads variables from files. Only <c>create</c> has it. Its values are the variables.</summary>
+    /// <summary>Gets the create-only flag that reads variables from files. Its parsed values are the variables, not the paths.</summary>
     public Option<string[]> File { get; } =
         Flag.Many(
             "--env-file",
@@ -32,7 +32,7 @@ internal sealed class EnvironmentFlags
             ReadFile
         );
 
-    /// <summary>Changes variables as the flags say.</summary>
+    /// <summary>Applies the flags to a list of variables.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="variables">The variables, each as NAME=VALUE.</param>
     public void Apply(ParseResult result, RepeatedField<string> variables)
@@ -40,7 +40,7 @@ internal sealed class EnvironmentFlags
         _variables.Apply(result, variables);
         HashSet<string> names = [.. variables.Select(EditFlags.KeyOf)];
 
-        // The last line with a name has priority.
+        // If a name appears more than once, the last line wins.
         string[] added = [.. (result.GetValue(File) ?? []).AsEnumerable().Reverse().Where(v => names.Add(EditFlags.KeyOf(v))).Reverse()];
         variables.AddRange(added);
     }

@@ -5,7 +5,7 @@ using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags that configure the health check of a container.</summary>
+/// <summary>Flags that configure a container's health check.</summary>
 internal sealed class HealthFlags
 {
     private readonly Option<string?> _command = Flag.Text(
@@ -37,13 +37,13 @@ internal sealed class HealthFlags
 
     private readonly Option<bool> _disable = new("--no-healthcheck") { Description = "Disable the health check of the image" };
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_command, _interval, _timeout, _retries, _startPeriod, _startInterval, _disable];
 
-    /// <summary>Changes a health check as the flags say.</summary>
+    /// <summary>Applies the flags to a container's health check.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="builder">The builder of the container.</param>
-    /// <exception cref="Swarm.Core.SwarmException">The flags disable and configure the health check.</exception>
+    /// <param name="builder">The container builder.</param>
+    /// <exception cref="Swarm.Core.SwarmException"><c>--no-healthcheck</c> was combined with another health check flag.</exception>
     public void Apply(ParseResult result, ContainerBuilder builder)
     {
         Option? set = All.FirstOrDefault(o => o != _disable && result.IsSet(o));

@@ -7,8 +7,8 @@ using Swarm.Core;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The flags <c>--host</c>, <c>--host-add</c> and <c>--host-rm</c>. A name alone publishes the service through the gateways. NAME:ADDRESS is a
-/// line of the hosts file, as in docker.
+/// The <c>--host</c>, <c>--host-add</c> and <c>--host-rm</c> flags. A bare name publishes the service through the gateways, while
+/// NAME:ADDRESS adds a hosts file entry, as in Docker.
 /// </summary>
 internal sealed class HostFlags
 {
@@ -22,9 +22,9 @@ internal sealed class HostFlags
             "host"
         );
 
-    /// <summary>Changes a service as the flags say.</summary>
+    /// <summary>Applies the flags to a service spec.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The spec of the service.</param>
+    /// <param name="spec">The service spec.</param>
     public void Apply(ParseResult result, ServiceSpec spec)
     {
         if (!Hosts.IsSet(result))
@@ -40,7 +40,7 @@ internal sealed class HostFlags
         RepeatedField<string> hosts = [.. before];
         Hosts.Apply(result, hosts);
 
-        // A user who replaces the values of one kind does not mean the other kind.
+        // Replacing only gateway names preserves the hosts file entries, and vice versa.
         if (result.GetValue(Hosts.Replace) is [var first, ..] given && given.All(h => IsLine(h) == IsLine(first)))
         {
             string[] removed = result.GetValue(Hosts.Remove) ?? [];
@@ -89,7 +89,7 @@ internal sealed class HostFlags
         );
     }
 
-    // The spec has the form of the hosts file: ADDRESS NAME. The flags have the form of docker: NAME:ADDRESS.
+    // The spec uses hosts file syntax (ADDRESS NAME), while the flags use Docker's (NAME:ADDRESS).
     private static bool IsLine(string host) => host.Any(char.IsWhiteSpace);
 
     private static string KeyOf(string host) => host.Split(' ', 2) is [var address, var name] ? $"{name}:{address}" : host;

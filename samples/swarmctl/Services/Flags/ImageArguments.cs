@@ -4,15 +4,15 @@ using System.CommandLine;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// The arguments of <c>docker service create</c>: IMAGE [COMMAND] [ARG...]. SwarmKit's tool has only flags for them, so this class converts
-/// the arguments to flags. All words after the image belong to the container, also if they start with a dash. With <c>--runtime process</c>,
-/// the arguments are the program and its arguments.
+/// Converts the positional arguments of <c>docker service create</c> (IMAGE [COMMAND] [ARG...]) to the equivalent SwarmKit flags.
+/// Everything after the image is passed to the container, even if it starts with a dash. With <c>--runtime process</c>, the executable
+/// takes the place of the image.
 /// </summary>
 internal static class ImageArguments
 {
     private const string Name = "image";
 
-    /// <summary>Creates the arguments for the help.</summary>
+    /// <summary>Creates the positional arguments shown in the help text.</summary>
     /// <returns>The arguments.</returns>
     public static IEnumerable<Symbol> Create() =>
         [
@@ -28,9 +28,9 @@ internal static class ImageArguments
             },
         ];
 
-    /// <summary>Converts the arguments of a command line to flags.</summary>
-    /// <param name="words">The words after the name of the program.</param>
-    /// <returns>The same words, or words without these arguments.</returns>
+    /// <summary>Rewrites the positional arguments as flags.</summary>
+    /// <param name="words">The command-line arguments.</param>
+    /// <returns>The rewritten command line, or the original if there is nothing to convert.</returns>
     public static string[] ToFlags(RootCommand root, string[] words)
     {
         for (int i = 0; i < words.Length; i++)
@@ -38,7 +38,7 @@ internal static class ImageArguments
             var position = new CommandPosition(root, words[..i]);
             if (position.Command.Arguments is [{ Name: Name }, ..] && words[i] != "--" && position.IsFirstArgument(words[i]))
             {
-                // Two dashes can separate the flags from the image, or the image from its arguments.
+                // "--" may appear either before or after the image.
                 string[] flags = [.. words[..i].Where(static w => w != "--")];
                 IEnumerable<string> arguments = words[(i + 1)..] is ["--", .. var rest] ? rest : words[(i + 1)..];
                 return [.. flags, $"{GetFlag(flags)}={words[i]}", .. arguments.Select(static a => $"--args={a}")];
@@ -48,7 +48,7 @@ internal static class ImageArguments
         return words;
     }
 
-    // Gets the flag for the first argument.
+    // Gets the flag that the first positional argument maps to.
     private static string GetFlag(string[] flags)
     {
         int runtime = Array.LastIndexOf(flags, "--runtime");

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for the registry of an image.</summary>
+/// <summary>Flags that control image registry access.</summary>
 internal sealed class ImageFlags
 {
     private readonly Option<bool> _withAuth = new("--with-registry-auth")
@@ -19,25 +19,25 @@ internal sealed class ImageFlags
         Description = "Do not ask the registry for the digest of the image. Each node then pulls the current image of the tag",
     };
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_withAuth, _noResolve];
 
     /// <summary>
-    /// Gets whether a command line can name an image. Only requests to registries need the root certificates of the system. Reading them takes
-    /// much longer than most commands.
+    /// Determines whether a command might contact a registry. Other commands can skip loading the system root certificates, which would
+    /// dominate their run time.
     /// </summary>
-    /// <param name="words">The words after the name of the program.</param>
+    /// <param name="words">The command-line arguments.</param>
     /// <returns>False if the command never contacts a registry.</returns>
     public static bool NeedRegistry(IReadOnlyCollection<string> words) =>
         words.Any(static w => w.StartsWith("--image", StringComparison.Ordinal))
         || (words.Contains("stack") && words.Any(static w => w is "deploy" or "up"))
         || (words.Contains("service") && words.Contains("create") && !words.Any(static w => w is "process" or "--runtime=process"));
 
-    /// <summary>Asks the registry for the digest of an image, and reads the credentials for the registry.</summary>
-    /// <param name="run">The run of the command.</param>
-    /// <param name="image">The image. Null or empty if the service does not run containers.</param>
-    /// <param name="isNew">True if the user selected this image. An unchanged image keeps its digest.</param>
-    /// <returns>Changes a spec. It can be called more than once.</returns>
+    /// <summary>Resolves an image's digest and reads the registry credentials.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <param name="image">The image, or null or empty if the service doesn't run containers.</param>
+    /// <param name="isNew">Whether the user specified this image. An unchanged image keeps its digest.</param>
+    /// <returns>An action that applies the results to a spec. It can be called more than once.</returns>
     public async Task<Action<ServiceSpec>> PrepareAsync(Invocation run, string? image, bool isNew)
     {
         Cli.Require(image is { Length: > 0 } || !run.Get(_withAuth), "--with-registry-auth works only for containers");
@@ -68,7 +68,7 @@ internal sealed class ImageFlags
         };
     }
 
-    // As in Docker, a registry that does not respond is not an error: the nodes may be able to use it, or may already have the image.
+    // As in Docker, an unreachable registry is only a warning: the nodes may be able to reach it, or may already have the image.
     private static async Task<ResolvedImage?> ResolveAsync(Invocation run, string image, RegistryCredentials? credentials)
     {
         if (run.Cli.Images is not { } resolver)

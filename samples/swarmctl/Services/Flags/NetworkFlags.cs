@@ -4,7 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for the networks of a service.</summary>
+/// <summary>Flags for a service's network attachments.</summary>
 internal sealed class NetworkFlags
 {
     private readonly Option<NetworkAttachmentConfig[]> _replace = Flag.Many(
@@ -26,14 +26,12 @@ internal sealed class NetworkFlags
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_replace];
 
-    /// <summary>Gets the flags that change single networks. A new service does not need them.</summary>
+    /// <summary>Gets the update-only flags that add or remove individual networks.</summary>
     public IEnumerable<Option> Edits => [_add, _remove];
 
-    /// <summary>
-    /// Finds the ids of the networks in the flags that change single networks. The spec of an existing service contains only ids.
-    /// </summary>
-    /// <param name="run">The run of the command.</param>
-    /// <returns>The ids, by the text of the user.</returns>
+    /// <summary>Resolves the networks being added or removed, because a stored service spec references networks only by ID.</summary>
+    /// <param name="run">The command invocation.</param>
+    /// <returns>The network IDs, keyed by the reference that the user typed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A network does not exist.</exception>
     public async Task<IReadOnlyDictionary<string, string>> ResolveAsync(Invocation run)
     {
@@ -46,10 +44,10 @@ internal sealed class NetworkFlags
         return ids;
     }
 
-    /// <summary>Changes the networks of a task as the flags say.</summary>
+    /// <summary>Applies the network flags to a task spec.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="ids">The result of <see cref="ResolveAsync"/>.</param>
-    /// <exception cref="Swarm.Core.SwarmException">The service does not use a removed network.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">The service is not attached to a network that is being removed.</exception>
     public void Apply(ParseResult result, TaskSpec spec, IReadOnlyDictionary<string, string> ids)
     {
         if (result.IsSet(_replace))

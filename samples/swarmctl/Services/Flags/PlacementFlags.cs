@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags that select the nodes for the tasks.</summary>
+/// <summary>Flags that control task placement.</summary>
 internal sealed class PlacementFlags
 {
     private const string ReservationKey = "engine.labels.swarm.ext.v1.reserved";
@@ -61,7 +61,7 @@ internal sealed class PlacementFlags
     /// <summary>Gets the flags for constraints.</summary>
     public EditFlags Constraint { get; } =
         new(
-            // Neither the key nor the value of a constraint can contain a comma.
+            // Splitting on commas is safe because constraint keys and values can't contain them.
             static (name, description) => Flag.List(name, description + ", such as node.role==worker", "expression"),
             "--constraint",
             "placement constraints",
@@ -69,13 +69,13 @@ internal sealed class PlacementFlags
             "expression"
         );
 
-    /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
+    /// <summary>Gets the update-only flags that add or remove individual values.</summary>
     public IEnumerable<Option> Edits => [.. Constraint.Edits, _addedPreference, _removedPreference];
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Symbol> All => [Constraint.Replace, _preference, _maxPerNode, _strategy, _rebalance, _reserved];
 
-    /// <summary>Changes the placement of a task as the flags say.</summary>
+    /// <summary>Applies the placement flags to a task spec.</summary>
     /// <param name="result">The parsed command line.</param>
     public void Apply(ParseResult result, TaskSpec spec)
     {
@@ -122,7 +122,7 @@ internal sealed class PlacementFlags
         }
     }
 
-    /// <summary>Applies the flags whose values are labels of the service.</summary>
+    /// <summary>Applies the flags that are stored as service labels.</summary>
     public void ApplyLabels(ParseResult result, ServiceBuilder service)
     {
         if (result.GetValue(_strategy) is { } strategy)

@@ -7,7 +7,7 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for the published ports and the name of a service.</summary>
+/// <summary>Flags for a service's published ports and endpoint mode.</summary>
 internal sealed class PublishFlags
 {
     private const string Format =
@@ -41,13 +41,15 @@ internal sealed class PublishFlags
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_ports, _publish, _mode];
 
-    /// <summary>Gets the flags that change single ports. A new service does not need them.</summary>
+    /// <summary>Gets the update-only flags that add or remove individual ports.</summary>
     public IEnumerable<Option> Edits => [_add, _remove];
 
-    /// <summary>Changes the published ports of a service as the flags say.</summary>
+    /// <summary>Applies the flags to a service's published ports.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The spec of the service.</param>
-    /// <exception cref="SwarmException">The service does not publish a removed port, or its tasks do not support a port.</exception>
+    /// <param name="spec">The service spec.</param>
+    /// <exception cref="SwarmException">
+    /// A port being removed is not published, or the service's tasks don't support a requested port.
+    /// </exception>
     public void Apply(ParseResult result, ServiceSpec spec)
     {
         if (result.GetWord<Mode>(_mode) is { } mode)
@@ -81,7 +83,7 @@ internal sealed class PublishFlags
             added.ReplaceIn(spec);
         }
 
-        // The network of a process has no other ports than the network of its node.
+        // A process already shares its node's network, so there is nothing for host mode to map.
         bool isProcess = spec.Task.IsProcess();
         Cli.Require(
             !isProcess || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PublishMode.Host) != true,
@@ -94,7 +96,7 @@ internal sealed class PublishFlags
 
     private static string Describe(PortConfig port) => $"{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}";
 
-    // Docker also rejects this. Otherwise clients would reach another port of the tasks, because of a typing error.
+    // Like Docker, reject a published port that is already mapped, so that a typo can't send clients to a different target port.
     private static void RequireFree(ServiceSpec spec, PortConfig added)
     {
         PortConfig? other =

@@ -53,16 +53,16 @@ internal sealed class ResourceFlags
         static t => Parse.Number(t, 0, 100)
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_cpuLimit, _cpuReservation, _memoryLimit, _memoryReservation, _generic, .. ContainerOnly];
 
-    /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
+    /// <summary>Gets the update-only flags that add or remove individual values.</summary>
     public IEnumerable<Option> Edits => [_addedGeneric, _removedGeneric];
 
     /// <summary>Gets the flags that only containers support.</summary>
     public IEnumerable<Option> ContainerOnly => [_swap, _swappiness];
 
-    /// <summary>Changes the resources of a task as the flags say.</summary>
+    /// <summary>Applies the resource flags to a task spec.</summary>
     /// <param name="result">The parsed command line.</param>
     public void Apply(ParseResult result, TaskSpec spec)
     {

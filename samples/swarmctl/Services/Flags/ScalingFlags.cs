@@ -6,13 +6,13 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags for the number of replicas: a fixed number, or a range in which the service scales by itself.</summary>
+/// <summary>Flags for the replica count, which is either a fixed number or an autoscaling range.</summary>
 internal sealed class ScalingFlags
 {
-    /// <summary>The start of the labels with the settings.</summary>
+    /// <summary>The prefix of the labels that store autoscaling settings.</summary>
     public const string LabelPrefix = "swarm.scale.";
 
-    /// <summary>The label with the range.</summary>
+    /// <summary>The label that stores the autoscaling range.</summary>
     public const string RangeLabel = LabelPrefix + "replicas";
 
     private readonly Option<(ulong Min, ulong? Max)?> _replicas = Flag.Value(
@@ -39,23 +39,25 @@ internal sealed class ScalingFlags
         "address"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Symbol> All => [_replicas, _on, _window, _page];
 
-    /// <summary>Gets the range of a service, for example "2..20". Null if the service does not scale by itself.</summary>
+    /// <summary>Gets a service's replica range, such as "2..20", or null if autoscaling is off.</summary>
     public static string? FindRange(ServiceSpec? spec) => spec?.Annotations?.Labels.GetValueOrDefault(RangeLabel);
 
-    /// <summary>Describes how a service scales, for example "2..20 replicas on cpu=70%". Empty if it does not.</summary>
+    /// <summary>
+    /// Describes a service's autoscaling settings, such as "2..20 replicas on cpu=70%", or returns an empty string if it has none.
+    /// </summary>
     public static string Describe(ServiceSpec? spec) =>
         FindRange(spec) is { } range
             ? $"{range} replicas on {spec!.Annotations.Labels.GetValueOrDefault(LabelPrefix + "on", "cpu=80%")}"
             : "";
 
-    /// <summary>Gets the number of replicas of a new service. The managers raise it to the minimum of a range.</summary>
+    /// <summary>Gets a new service's initial replica count. With a range, the managers raise it to the minimum.</summary>
     public ulong GetFirstNumber(ParseResult result) => result.GetValue(_replicas) is (var number, null) ? number : 1;
 
-    /// <summary>Changes a spec as the flags say. The managers validate the values.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">The service does not support a flag.</exception>
+    /// <summary>Applies the flags to a service spec. The managers validate the values.</summary>
+    /// <exception cref="Swarm.Core.SwarmException">A flag doesn't apply to this service.</exception>
     public void Apply(ParseResult result, ServiceSpec spec)
     {
         if (result.GetValue(_replicas) is (var min, var max))

@@ -6,7 +6,7 @@ using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags of <c>service create</c> and <c>service update</c>.</summary>
+/// <summary>The flags for <c>service create</c> and <c>service update</c>.</summary>
 internal sealed class ServiceFlags
 {
     public Option<string?> Name { get; } = Flag.Text("--name", "Service name; it cannot change later", "name");
@@ -71,7 +71,7 @@ internal sealed class ServiceFlags
 
     public StartFlags Start { get; } = new();
 
-    /// <summary>Gets the flags for canaries.</summary>
+    /// <summary>Gets the canary update flags.</summary>
     public CanaryFlags Canary { get; } = new();
 
     public PlacementFlags Placement { get; } = new();
@@ -86,7 +86,7 @@ internal sealed class ServiceFlags
 
     public PublishFlags Publish { get; } = new();
 
-    /// <summary>Gets the flags for host names.</summary>
+    /// <summary>Gets the flags for gateway host names and hosts file entries.</summary>
     public HostFlags Host { get; } = new();
 
     public Option<string?> RestartCondition { get; } =
@@ -192,10 +192,10 @@ internal sealed class ServiceFlags
             .. Resources.ContainerOnly,
         ];
 
-    /// <summary>Gets the flags of <c>service create</c>.</summary>
+    /// <summary>Gets the flags for <c>service create</c>.</summary>
     public IEnumerable<Symbol> ForCreate => [Mode, Runtime, Secret, Config, AddCapability, RemoveCapability, Env.File, .. Common];
 
-    /// <summary>Gets the flags of <c>service update</c>.</summary>
+    /// <summary>Gets the flags for <c>service update</c>.</summary>
     public IEnumerable<Symbol> ForUpdate =>
         [
             Force,

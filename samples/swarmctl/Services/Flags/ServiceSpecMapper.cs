@@ -7,22 +7,22 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// Converts flags to a service spec, without a connection to the cluster. The spec contains the names of secrets, configs and networks. The
-/// client replaces them by ids.
+/// Converts flags to a service spec without contacting the cluster. Secrets, configs and networks are referenced by name, and the client
+/// later resolves them to IDs.
 /// </summary>
 /// <param name="result">The parsed command line.</param>
 internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
 {
     private const string SettingPrefix = "swarm.";
 
-    /// <summary>Gets the ids of networks by their names, to change the networks of an existing service. Default: none.</summary>
+    /// <summary>Gets the network IDs, keyed by name, for updating an existing service. Empty by default.</summary>
     public IReadOnlyDictionary<string, string> NetworkIds { get; init; } = new Dictionary<string, string>(StringComparer.Ordinal);
 
-    /// <summary>Gets the ids of the secrets and configs that an existing process no longer uses. Default: none.</summary>
+    /// <summary>Gets the IDs of the secrets and configs to remove from an existing process service. Empty by default.</summary>
     public IReadOnlySet<string> RemovedIds { get; init; } = new HashSet<string>(StringComparer.Ordinal);
 
     /// <summary>Creates a new spec.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">A flag is missing, or two flags exclude each other.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">A required flag is missing, or two flags conflict.</exception>
     public ServiceSpec Create()
     {
         bool process = result.GetValue(flags.Runtime) == "process";
@@ -48,8 +48,8 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         return spec;
     }
 
-    /// <summary>Changes a spec as the flags say. Fields without a flag keep their values.</summary>
-    /// <exception cref="Swarm.Core.SwarmException">Two flags exclude each other, or the service does not support a flag.</exception>
+    /// <summary>Applies the flags to a spec, leaving all other fields unchanged.</summary>
+    /// <exception cref="Swarm.Core.SwarmException">Two flags conflict, or a flag doesn't apply to this service.</exception>
     public void Apply(ServiceSpec spec)
     {
         spec.Annotations ??= new Annotations();
@@ -100,8 +100,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     }
 
     /// <summary>
-    /// Sets the number of replicas, or the number of tasks that a batch job must complete. Ends scaling. Returns false for the global
-    /// modes.
+    /// Sets the replica count, or a batch job's total completions, and turns off autoscaling. Returns false for global modes.
     /// </summary>
     public static bool TrySetReplicas(ServiceSpec spec, ulong replicas)
     {
@@ -111,7 +110,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         return spec.Replicated is not null || spec.ReplicatedJob is not null;
     }
 
-    // Settings that SwarmKit does not have are labels, too. A user who replaces the labels does not mean them.
+    // Settings that SwarmKit lacks are stored as labels, so preserve them when the user replaces the labels.
     private void Labels(Annotations annotations)
     {
         string[] removed = result.GetValue(flags.Label.Remove) ?? [];

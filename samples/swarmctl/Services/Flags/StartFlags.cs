@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags that say when tasks start: after other services, and after which delay.</summary>
+/// <summary>Flags for startup dependencies and restart backoff.</summary>
 internal sealed class StartFlags
 {
     private readonly Option<string[]> _startAfter = Flag.List(
@@ -19,12 +19,12 @@ internal sealed class StartFlags
         "Double the delay with each restart, up to this maximum (default 0s: the delay does not grow)"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Symbol> All => [_startAfter, _maxDelay];
 
-    /// <summary>Changes the labels of a service as the flags say.</summary>
+    /// <summary>Applies the flags to a service's labels.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="spec">The spec of the service.</param>
+    /// <param name="spec">The service spec.</param>
     /// <exception cref="SwarmException">A value is invalid.</exception>
     public void Apply(ParseResult result, ServiceSpec spec)
     {

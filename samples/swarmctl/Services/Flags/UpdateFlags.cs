@@ -49,15 +49,15 @@ internal sealed class UpdateFlags(string prefix)
         "start-first"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_parallelism, _delay, _monitor, _maxFailureRatio, _onFailure, _order];
 
     /// <summary>Checks whether the user set at least one of the flags.</summary>
     public bool IsSet(ParseResult result) => All.Any(result.IsSet);
 
-    /// <summary>Changes a configuration as the flags say.</summary>
+    /// <summary>Applies the flags to an update or rollback configuration.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="config">The configuration.</param>
+    /// <param name="config">The configuration to modify.</param>
     public void Apply(ParseResult result, UpdateConfig config)
     {
         config.Parallelism = result.GetValue(_parallelism) ?? config.Parallelism;

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The flags that select the secrets and configs whose latest version a service follows.</summary>
+/// <summary>Flags that make a service track the latest version of a secret or config.</summary>
 internal sealed class VersionFlags
 {
     private readonly Option<string[]> _secrets = Flag.List(
@@ -20,12 +20,12 @@ internal sealed class VersionFlags
         "config"
     );
 
-    /// <summary>Gets all flags of this class.</summary>
+    /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Symbol> All => [_secrets, _configs];
 
-    /// <summary>Changes the labels of a service as the flags say.</summary>
+    /// <summary>Applies the flags to a service's labels.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="annotations">The annotations of the service.</param>
+    /// <param name="annotations">The service's annotations.</param>
     /// <param name="removedSecrets">The secrets that the service no longer uses.</param>
     /// <param name="removedConfigs">The configs that the service no longer uses.</param>
     public void Apply(ParseResult result, Annotations annotations, string[] removedSecrets, string[] removedConfigs)

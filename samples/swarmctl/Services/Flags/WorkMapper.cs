@@ -7,13 +7,13 @@ using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>Converts flags to the container or the process of a task.</summary>
+/// <summary>Maps flags to a task's container or process spec.</summary>
 /// <param name="result">The parsed command line.</param>
-/// <param name="removedIds">The ids of the secrets and configs that a process no longer uses. Containers refer to them by name.</param>
+/// <param name="removedIds">The IDs of the secrets and configs to remove from a process. For containers, they are removed by name.</param>
 internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOnlySet<string> removedIds)
 {
-    /// <summary>Changes a task spec as the flags say.</summary>
-    /// <param name="service">The spec. Its runtime must be set.</param>
+    /// <summary>Applies the flags to a service's task spec.</summary>
+    /// <param name="service">The service spec, with its runtime already set.</param>
     public void Apply(ServiceSpec service)
     {
         TaskSpec spec = service.Task;
@@ -124,8 +124,8 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         container.Configs.AddRange(Files(flags.Config, flags.AddConfig).Select(static f => f.ToConfig()));
     }
 
-    // Only containers have secret and config references with a target. Other tasks use resource references. The client replaces the names
-    // by ids.
+    // Only containers support target files for secrets and configs. Other tasks use resource references, whose names the client resolves to
+    // IDs.
     private void SetReferences(TaskSpec spec)
     {
         if (result.IsSet(flags.ClusterVolume))

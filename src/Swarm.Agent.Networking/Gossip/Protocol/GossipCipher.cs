@@ -5,8 +5,8 @@ using System.Security.Cryptography;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Encrypts the messages between members with AES-GCM. All members of a cluster have the same keys. To replace a key, members accept the new
-/// key before the first member uses it. Not thread-safe.
+/// Encrypts gossip messages with AES-GCM using cluster-wide keys. During key rotation, all members accept a new key before any of them
+/// encrypts with it. Not thread-safe.
 /// </summary>
 internal sealed class GossipCipher : IDisposable
 {
@@ -21,15 +21,17 @@ internal sealed class GossipCipher : IDisposable
 
     private const int TagBytes = 16;
 
-    // Older versions add padding. Docker Engines never used them.
+    // Earlier format versions add padding, but Docker never used them.
     private const byte Version = 1;
 
     private readonly AesGcm[] _keys;
 
     /// <summary>Creates a cipher.</summary>
-    /// <param name="keys">The keys, with 16, 24 or 32 bytes each. The first key encrypts, all keys decrypt.</param>
-    /// <exception cref="ArgumentException">There is no key.</exception>
-    /// <exception cref="CryptographicException">A key has another size.</exception>
+    /// <param name="keys">
+    /// The keys, each 16, 24 or 32 bytes long. The first is used for encryption, and all are tried for decryption.
+    /// </param>
+    /// <exception cref="ArgumentException">No keys were provided.</exception>
+    /// <exception cref="CryptographicException">A key has an invalid size.</exception>
     public GossipCipher(IReadOnlyCollection<ReadOnlyMemory<byte>> keys)
     {
         if (keys.Count == 0)
@@ -41,7 +43,7 @@ internal sealed class GossipCipher : IDisposable
     }
 
     /// <summary>Encrypts a packet.</summary>
-    /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
+    /// <param name="nonce">A fresh random nonce of <see cref="NonceBytes"/> bytes.</param>
     public byte[] EncryptPacket(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
     {
         byte[] packet = new byte[message.Length + Overhead];
@@ -50,11 +52,11 @@ internal sealed class GossipCipher : IDisposable
     }
 
     /// <summary>Decrypts a packet.</summary>
-    /// <returns>The message. Null if the packet is damaged, or encrypted with another key.</returns>
+    /// <returns>The message, or null if the packet is corrupt or uses an unknown key.</returns>
     public byte[]? DecryptPacket(ReadOnlySpan<byte> packet) => Decrypt(packet, []);
 
     /// <summary>Encrypts the content of a stream.</summary>
-    /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
+    /// <param name="nonce">A fresh random nonce of <see cref="NonceBytes"/> bytes.</param>
     /// <returns>The header and the encrypted message.</returns>
     public byte[] EncryptStream(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
     {
@@ -69,7 +71,7 @@ internal sealed class GossipCipher : IDisposable
     /// <summary>Reads the header of a stream.</summary>
     /// <param name="header">The first <see cref="HeaderBytes"/> bytes.</param>
     /// <param name="maxBytes">The maximum size of the content.</param>
-    /// <returns>The size of the content that follows. Null if the stream is not encrypted, or too large.</returns>
+    /// <returns>The content length, or null if the stream is unencrypted or too large.</returns>
     public static int? ReadLength(ReadOnlySpan<byte> header, int maxBytes)
     {
         uint length = BinaryPrimitives.ReadUInt32BigEndian(header[1..HeaderBytes]);
@@ -78,7 +80,7 @@ internal sealed class GossipCipher : IDisposable
 
     /// <summary>Decrypts the content of a stream.</summary>
     /// <param name="header">The first <see cref="HeaderBytes"/> bytes.</param>
-    /// <returns>The message. Null if the stream is damaged, or encrypted with another key.</returns>
+    /// <returns>The message, or null if the stream is corrupt or uses an unknown key.</returns>
     public byte[]? DecryptStream(ReadOnlySpan<byte> header, ReadOnlySpan<byte> content) => Decrypt(content, header);
 
     public void Dispose() => Array.ForEach(_keys, static k => k.Dispose());
@@ -112,7 +114,7 @@ internal sealed class GossipCipher : IDisposable
             }
             catch (AuthenticationTagMismatchException)
             {
-                // Another member may already use the next key, or still the previous key.
+                // Try the other keys, since the sender may be ahead or behind in key rotation.
             }
         }
 

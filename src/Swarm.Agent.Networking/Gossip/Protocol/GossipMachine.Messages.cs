@@ -5,18 +5,18 @@ using Swarm.Agent.Networking.Wire;
 
 namespace Swarm.Agent.Networking;
 
-/// <content>Processes the messages of other members.</content>
+/// <content>Handles incoming messages.</content>
 internal sealed partial class GossipMachine
 {
     private const int MaxExpandedPacket = 256 * 1024;
     private const int MaxDataDepth = 4;
 
-    // Requests of members that are not known yet.
+    // Pending table sync requests from members we don't know yet.
     private readonly Dictionary<string, (IReadOnlyList<string> Networks, ulong Time)> _tableRequests = new(StringComparer.Ordinal);
 
     /// <summary>Processes a packet.</summary>
-    /// <param name="message">The decrypted message. The machine can keep parts of it, so do not use the buffer again.</param>
-    /// <param name="from">The address of the sender.</param>
+    /// <param name="message">The decrypted message. Do not reuse the buffer, because parts of it may be retained.</param>
+    /// <param name="from">The sender's address.</param>
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
         Step(now, () =>
@@ -24,9 +24,9 @@ internal sealed partial class GossipMachine
         );
     }
 
-    /// <summary>Processes the message of a connection that another member opened.</summary>
-    /// <param name="message">The decrypted message. The machine can keep parts of it, so do not use the buffer again.</param>
-    /// <returns>The response to encrypt and send. Null: close the connection without a response.</returns>
+    /// <summary>Processes a message received on an inbound TCP connection.</summary>
+    /// <param name="message">The decrypted message. Do not reuse the buffer, because parts of it may be retained.</param>
+    /// <returns>The response to encrypt and send, or null to close the connection without responding.</returns>
     public ReadOnlyMemory<byte>? OnStream(ReadOnlyMemory<byte> message, DateTimeOffset now)
     {
         ReadOnlyMemory<byte>? response = null;
@@ -62,10 +62,10 @@ internal sealed partial class GossipMachine
         return response;
     }
 
-    /// <summary>Processes the end of a connection that <see cref="GossipOutput.Connect"/> requested.</summary>
-    /// <param name="id">The number of the connection.</param>
+    /// <summary>Processes the result of a connection requested by <see cref="GossipOutput.Connect"/>.</summary>
+    /// <param name="id">The connection ID.</param>
     /// <param name="response">
-    /// The decrypted response. Empty if no response was expected and the message was sent. Null if the connection failed.
+    /// The decrypted response, empty if the message was sent and no response was expected, or null if the connection failed.
     /// </param>
     public void OnConnectionEnded(long id, ReadOnlyMemory<byte>? response, DateTimeOffset now) => Step(now, () =>
         {
@@ -87,13 +87,13 @@ internal sealed partial class GossipMachine
                     }
                     else
                     {
-                        // The other member reports an error, for example because it has other keys.
+                        // The peer reported an error, such as a key mismatch.
                         _ignored++;
                     }
                 }));
         });
 
-    // A malformed message has no effect, and the other messages of a packet still count.
+    // Drops a malformed message without affecting the rest of the packet.
     private void Guard(Action work)
     {
         try
@@ -243,7 +243,7 @@ internal sealed partial class GossipMachine
                 return;
             }
 
-            // A new member can ask before the news about it arrives.
+            // A new member's request can arrive before its announcement.
             if (_tableRequests.Count == MaxConnections)
             {
                 _tableRequests.Clear();
@@ -253,7 +253,7 @@ internal sealed partial class GossipMachine
         }
     }
 
-    // The other member waits for the response, also if there are no entries. A Docker Engine waits up to 30 s before it uses the network.
+    // Respond even if there are no entries. Otherwise Docker waits up to 30 s before using the network.
     private void Respond(Member sender, IReadOnlyList<string> networks, ulong time) =>
         Connect(sender, ConnectionKind.Tables, CreateDataStream(_database.CreateTableSync(networks, time)));
 }

@@ -6,13 +6,13 @@ using Swarm.Agent.Networking.Wire;
 
 namespace Swarm.Agent.Networking;
 
-/// <content>Sends news and compares the complete state with other members.</content>
+/// <content>Gossips updates and performs full state syncs with other members.</content>
 internal sealed partial class GossipMachine
 {
-    /// <summary>The number of random members that receive a packet with news.</summary>
+    /// <summary>The gossip fan-out: how many random members receive each packet of updates.</summary>
     private const int NewsReceivers = 3;
 
-    /// <summary>The number of members to synchronize with at the same time.</summary>
+    /// <summary>The maximum number of members to sync with concurrently.</summary>
     private const int MaxSynchronizations = 8;
 
     private const int MaxConnections = 32;
@@ -20,7 +20,7 @@ internal sealed partial class GossipMachine
 
     private static readonly TimeSpan StreamTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Members that stopped to respond still get news for this time: they can correct a wrong suspicion.</summary>
+    /// <summary>How long unresponsive members keep receiving gossip, so that they can refute a false suspicion.</summary>
     private static readonly TimeSpan NewsToLostTime = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<long, Connection> _connections = [];
@@ -66,7 +66,7 @@ internal sealed partial class GossipMachine
 
     private void Connect(IPEndPoint to, Connection connection, ReadOnlyMemory<byte> message, bool hasResponse, TimeSpan timeout)
     {
-        // If there are too many connections, the next synchronization completes the state.
+        // Skipping the connection at the limit is safe, because the next sync catches up.
         if (_connections.Count < MaxConnections)
         {
             _connections.Add(++_lastConnection, connection);
@@ -75,8 +75,8 @@ internal sealed partial class GossipMachine
     }
 
     /// <summary>
-    /// Joins through the entry points. If none of them is a member, this is repeated from time to time: it connects groups that were separated for
-    /// so long that they no longer know each other.
+    /// Joins through the entry points, and retries periodically while none of them is a member. This heals partitions that lasted long
+    /// enough for the two sides to forget each other.
     /// </summary>
     private void Join()
     {
@@ -101,7 +101,7 @@ internal sealed partial class GossipMachine
         }
         else if (_members.Find(connection.Member) is { } member && _database.GetCommonNetworks(member.Name) is { Count: > 0 } common)
         {
-            // The other member accepts entries only from a member whose networks it knows. It has just received them.
+            // A peer accepts our entries only once it knows our networks, which the exchange just sent.
             Connect(member, ConnectionKind.Tables, CreateDataStream(_database.CreateTableSync(common, request: null)));
         }
     }
@@ -115,7 +115,7 @@ internal sealed partial class GossipMachine
         }
     }
 
-    /// <summary>Compares the entries of some networks with other members: a random one for each network, and as few as possible.</summary>
+    /// <summary>Syncs each of the given networks with a random peer, reusing peers that share several networks.</summary>
     private void Synchronize(IReadOnlyList<string> networks)
     {
         var remaining = networks.ToHashSet(StringComparer.Ordinal);
@@ -154,7 +154,7 @@ internal sealed partial class GossipMachine
         );
         if (receivers.Count == 0)
         {
-            // A new member gets the complete state.
+            // Nobody to notify. New members receive the full state anyway.
             _members.News.Clear();
         }
 
@@ -177,7 +177,7 @@ internal sealed partial class GossipMachine
         List<Member> all = [.. _members.Reachable.Where(m => _database.Attachments.Contains(m.Name, network))];
         if (all.Count == 0)
         {
-            // A new member asks for all entries itself.
+            // Nobody to notify. New members request all entries anyway.
             tables.OwnNews.Clear();
             tables.OtherNews.Clear();
             return;

@@ -4,22 +4,18 @@ using System.Net;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// A member of the group in which Docker Engines exchange the content of overlay networks. Deterministic state machine without clock or I/O: an
-/// adapter sends and receives the messages with <see cref="GossipCipher"/>. Not thread-safe.
+/// Implements the gossip protocol that Docker Engines use to share overlay network state, as a deterministic state machine with no clock or
+/// I/O. An adapter sends and receives the messages using <see cref="GossipCipher"/>. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// <para>
-/// After each call, execute the results of <see cref="TakeOutputs"/>, and call <see cref="OnTimer"/> at <see cref="NextTimer"/>. Pass a time
-/// that never goes back.
-/// </para>
-/// <para>
-/// The protocols are SWIM, in the form of HashiCorp's memberlist, and Docker's NetworkDB. A wrong message of one member can harm all. So this
-/// member is more careful than others: see the remarks of the options.
-/// </para>
+/// <para>After each call, execute the results of <see cref="TakeOutputs"/>, and call <see cref="OnTimer"/> at <see cref="NextTimer"/>. The
+/// times passed in must be monotonic.</para>
+/// <para>The protocols are SWIM, as implemented by HashiCorp's memberlist, and Docker's NetworkDB. One bad message can disrupt the whole
+/// group, so this implementation is more conservative than Docker's. See <c>MemberList</c> and <c>GossipOptions</c>.</para>
 /// </remarks>
 internal sealed partial class GossipMachine
 {
-    /// <summary>A member that knows others tries the entry points less often.</summary>
+    /// <summary>Multiplies the join interval once at least one peer is reachable.</summary>
     private const int RareJoinFactor = 10;
 
     private static readonly TimeSpan ForgetInterval = TimeSpan.FromSeconds(5);
@@ -37,8 +33,8 @@ internal sealed partial class GossipMachine
     private long _ignored;
 
     /// <summary>Creates a member. Call <see cref="Start"/> to join the group.</summary>
-    /// <param name="options">The options. They are validated here.</param>
-    /// <param name="seed">Seed for all random decisions. Each member needs another seed.</param>
+    /// <param name="options">The gossip options.</param>
+    /// <param name="seed">The random seed, which must differ between members.</param>
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     public GossipMachine(GossipOptions options, ulong seed)
     {
@@ -54,20 +50,18 @@ internal sealed partial class GossipMachine
         _database = new NetworkDatabase(_context, _members) { Attached = OnAttached };
     }
 
-    /// <summary>Gets the time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets the time at which <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
         _context.HasStopped ? null : Earliest(_nextNews, _nextSync, _nextJoin, _nextForget, _prober.NextTimer);
 
-    /// <summary>Gets the other members, ordered by name, including members that do not respond.</summary>
+    /// <summary>Gets the other members, including unresponsive ones, ordered by name.</summary>
     public IReadOnlyList<GossipMember> Members =>
         [.. _members.All.Select(static m => new GossipMember(m.Name, m.Record.Address, m.IsReachable, m.State != MemberState.Alive))];
 
-    /// <summary>Gets counters.</summary>
+    /// <summary>Gets the protocol counters.</summary>
     public GossipStatistics Statistics => new(_ignored, _context.Suspicions, _context.Refutations);
 
-    /// <summary>
-    /// Gets whether the others know that this member leaves, after <see cref="Leave"/>. True also if there is nobody to inform.
-    /// </summary>
+    /// <summary>Gets whether the <see cref="Leave"/> announcement has been broadcast or has nobody left to reach.</summary>
     public bool HasLeft => _members.Self.State == MemberState.Left && (_members.News.Count == 0 || !_members.Reachable.Any());
 
     /// <summary>Joins the group.</summary>
@@ -80,8 +74,8 @@ internal sealed partial class GossipMachine
         });
 
     /// <summary>
-    /// Sets the addresses through which this member joins. Use the addresses of all managers: if a manager is not a member itself, it forwards the
-    /// connection to a member.
+    /// Sets the addresses used to join the group. Pass all manager addresses, since a manager that is not a member forwards the connection
+    /// to one that is.
     /// </summary>
     public void SetEntryPoints(IReadOnlyList<IPEndPoint> addresses)
     {
@@ -89,24 +83,24 @@ internal sealed partial class GossipMachine
     }
 
     /// <summary>
-    /// Sets the networks of this member and all its entries. The machine informs the others about the differences. After a restart with the same
-    /// name, pass the complete content in the first call: entries that it does not contain are deleted.
+    /// Sets this member's networks and entries and gossips the changes. After restarting under the same name, pass the complete state in
+    /// the first call, because omitted entries are deleted.
     /// </summary>
-    /// <param name="networks">The ids of the networks.</param>
-    /// <param name="entries">The entries. Entries of other networks are ignored.</param>
+    /// <param name="networks">The network IDs.</param>
+    /// <param name="entries">The entries. Those for unlisted networks are ignored.</param>
     public void SetContent(IReadOnlyCollection<string> networks, IReadOnlyCollection<GossipEntry> entries, DateTimeOffset now)
     {
         Step(now, () => Synchronize(_database.SetContent(networks, entries)));
     }
 
-    /// <summary>Gets the entries of the other members in a network. Entries of members that do not respond are not included.</summary>
-    /// <param name="networkId">The id of the network. This member must belong to it.</param>
+    /// <summary>Gets a network's entries that are owned by other reachable members.</summary>
+    /// <param name="networkId">The ID of a network that this member belongs to.</param>
     /// <returns>The entries, ordered by table and key.</returns>
     public IReadOnlyList<GossipEntry> GetEntries(string networkId) => _database.GetEntries(networkId);
 
     /// <summary>
-    /// Leaves the group. The others remove the entries of this member immediately. Continue to run the machine until <see cref="HasLeft"/>, for one
-    /// second at most.
+    /// Leaves the group, causing peers to remove this member's entries immediately. Keep running the state machine until
+    /// <see cref="HasLeft"/> is true, for up to one second.
     /// </summary>
     public void Leave(DateTimeOffset now) => Step(now, () =>
         {
@@ -114,7 +108,7 @@ internal sealed partial class GossipMachine
             _members.Leave();
         });
 
-    /// <summary>Runs everything that is due.</summary>
+    /// <summary>Runs any scheduled work that is due.</summary>
     public void OnTimer(DateTimeOffset now) => Step(now, () =>
         {
             _prober.OnTimer();
@@ -126,7 +120,7 @@ internal sealed partial class GossipMachine
 
             if (_members.Self.State == MemberState.Left)
             {
-                // Only the news about this is still sent.
+                // After leaving, only the departure still needs to be gossiped.
                 _nextSync = _nextJoin = _nextForget = null;
                 return;
             }
@@ -182,7 +176,7 @@ internal sealed partial class GossipMachine
     {
         if (!_members.Reachable.Any(m => m != member))
         {
-            // Until now, nobody received the news of this member. The first member gets its state, but does not pass on its networks.
+            // This is our first peer, so nobody heard our earlier announcements. It receives our state but doesn't relay our networks.
             AnnounceAll();
         }
 
@@ -193,20 +187,20 @@ internal sealed partial class GossipMachine
 
         if (_database.GetCommonNetworks(member.Name).Count > 0)
         {
-            // The member was lost for a time. Its entries are visible again, and it may have changed them.
+            // The member was temporarily unreachable. Its entries are visible again and may have changed.
             NotifyNetworks(member);
             SynchronizeWith(member);
         }
     }
 
-    // The others accept the networks and entries of this member again as soon as they know that it is alive.
+    // Peers accept our networks and entries again once they learn that we are alive.
     private void OnDeclaredDead()
     {
         AnnounceAll();
         _nextSync = Earliest(_nextSync, _context.Now + _context.Random.Vary(FirstSyncDelay));
     }
 
-    // Docker Engines ignore the networks of an unknown member. So both messages are sent together.
+    // Send both announcements together, because Docker ignores the networks of unknown members.
     private void AnnounceAll()
     {
         if (_members.Self.State != MemberState.Left)
@@ -216,7 +210,7 @@ internal sealed partial class GossipMachine
         }
     }
 
-    // Several members can join a network at the same time, before they know each other.
+    // Schedule an early sync, since members can join a network simultaneously without knowing about each other.
     private void OnAttached(NetworkTables tables)
     {
         if (!tables.IsSynchronized)
@@ -243,13 +237,13 @@ internal sealed partial class GossipMachine
     }
 }
 
-/// <summary>Another member, as this member sees it. Immutable.</summary>
-/// <param name="IsReachable">Whether the member responds. If not, its entries are hidden.</param>
-/// <param name="IsSuspected">Whether any member suspects it. It can still respond.</param>
+/// <summary>An immutable snapshot of a peer, as seen by this member.</summary>
+/// <param name="IsReachable">Whether the member is responding. If not, its entries are hidden.</param>
+/// <param name="IsSuspected">Whether any member suspects that it has failed. It may still be reachable.</param>
 internal sealed record GossipMember(string Name, IPEndPoint Address, bool IsReachable, bool IsSuspected);
 
-/// <summary>Counters of a <see cref="GossipMachine"/> since its creation. Immutable.</summary>
-/// <param name="IgnoredMessages">Messages that were malformed, too large, or had impossible values.</param>
-/// <param name="Suspicions">How often this member suspected another member, and informed the others.</param>
-/// <param name="Refutations">How often another member wrongly suspected this member.</param>
+/// <summary>An immutable snapshot of the cumulative counters of a <see cref="GossipMachine"/>.</summary>
+/// <param name="IgnoredMessages">The number of malformed, oversized or invalid messages.</param>
+/// <param name="Suspicions">The number of times this member reported a peer as suspect.</param>
+/// <param name="Refutations">The number of times this member refuted a false suspicion.</param>
 internal readonly record struct GossipStatistics(long IgnoredMessages, long Suspicions, long Refutations);

@@ -4,73 +4,73 @@ using System.Net;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Options for <see cref="GossipMachine"/>. The defaults fit to Docker Engines, whose settings cannot be changed. They are validated when the
-/// machine is created. Do not change them after that.
+/// Options for <see cref="GossipMachine"/>. The defaults are compatible with Docker Engine's fixed settings. The options are validated when
+/// the state machine is created and must not change afterward.
 /// </summary>
 internal sealed class GossipOptions
 {
-    /// <summary>The port of Docker Engines, for UDP and TCP.</summary>
+    /// <summary>The UDP and TCP port that Docker Engine uses.</summary>
     public const int DefaultPort = 7946;
 
     /// <summary>
-    /// The name of this member, which no other member has. Keep it over restarts: then the others keep the entries of this member. After the
-    /// member has left, use a new name. Required. Up to 255 characters. Docker Engines use 12 random hexadecimal digits.
+    /// This member's unique name, from 1 to 255 characters. Keep it across restarts so that peers retain the member's entries, but use a
+    /// new one after leaving. Docker uses 12 random hex digits.
     /// </summary>
     public string Name { get; set; } = "";
 
-    /// <summary>The address at which the others reach this member, for UDP and TCP. Required.</summary>
+    /// <summary>The UDP and TCP address advertised to peers. Required.</summary>
     public IPEndPoint Address { get; set; } = new(IPAddress.Any, DefaultPort);
 
-    /// <summary>The time between two probes, and the duration of a probe.</summary>
+    /// <summary>The interval between probes, which is also each probe's overall deadline.</summary>
     public TimeSpan ProbeInterval { get; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time after which other members and a TCP connection help with a probe.</summary>
+    /// <summary>How long to wait for a direct response before falling back to indirect and TCP probes.</summary>
     public TimeSpan ProbeTimeout { get; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// The number of failed probes, one after the other, until this member suspects another member. Each of them failed directly, over TCP
-    /// and through up to three other members. Docker Engines suspect after one.
+    /// The number of consecutive failed probes before a peer is suspected. Each probe is tried directly, over TCP and through up to three
+    /// other members. Docker suspects a peer after one failure.
     /// </summary>
     public int MinFailedProbes { get; } = 3;
 
-    /// <summary>The time between two packets with news.</summary>
+    /// <summary>The interval between gossip packets.</summary>
     public TimeSpan NewsInterval { get; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The average time between two complete comparisons with another member, in which lost messages are found.</summary>
+    /// <summary>The average interval between full state syncs, which make up for lost messages.</summary>
     public TimeSpan SyncInterval { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// The time between two attempts to join through the entry points: as long as no other member is known, and then ten times as long as
-    /// none of the entry points is a member.
+    /// The interval between join attempts while no peer is reachable. After that, attempts continue at ten times this interval while none
+    /// of the entry points is a member.
     /// </summary>
     public TimeSpan JoinInterval { get; } = TimeSpan.FromSeconds(6);
 
-    /// <summary>How long deleted entries are remembered, so that an old message cannot restore them. The others use 30 minutes.</summary>
+    /// <summary>How long tombstones are kept, so that stale messages cannot resurrect deleted entries. Docker uses 30 minutes.</summary>
     public TimeSpan TombstoneTime { get; } = TimeSpan.FromMinutes(30);
 
-    /// <summary>How long members that left or do not respond are remembered. This member tries to reach them again.</summary>
+    /// <summary>How long departed or unresponsive members are remembered. Unresponsive members are still probed during this time.</summary>
     public TimeSpan LostMemberTime { get; } = TimeSpan.FromHours(1);
 
     /// <summary>The maximum size of a packet in bytes, before encryption.</summary>
     public int MaxPacketBytes { get; } = 1400 - GossipCipher.Overhead - 1;
 
-    /// <summary>The maximum size of a message over TCP in bytes, after it was decompressed. Larger messages are ignored.</summary>
+    /// <summary>The maximum decompressed size of a TCP message, in bytes. Larger messages are ignored.</summary>
     public int MaxStreamBytes { get; } = 40 * 1024 * 1024;
 
-    /// <summary>The maximum number of members. More are ignored.</summary>
+    /// <summary>The maximum number of members. Additional members are ignored.</summary>
     public int MaxMembers { get; } = 10_000;
 
-    /// <summary>The maximum number of networks of one member. More are ignored.</summary>
+    /// <summary>The maximum number of networks per member. Additional networks are ignored.</summary>
     public int MaxNetworks { get; } = 4096;
 
-    /// <summary>The maximum number of entries in one network. More are ignored.</summary>
+    /// <summary>The maximum number of entries per network. Additional entries are ignored.</summary>
     public int MaxEntries { get; } = 100_000;
 
-    /// <summary>The maximum size of the value of an entry in bytes. Larger entries are ignored.</summary>
+    /// <summary>The maximum size of an entry's value, in bytes. Larger entries are ignored.</summary>
     public int MaxEntryBytes { get; } = 16 * 1024;
 
-    /// <summary>Checks the values.</summary>
-    /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>
+    /// <summary>Validates the options.</summary>
+    /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     public void Validate()
     {
         Require(Name.Length is > 0 and <= 255, nameof(Name), "must have 1 to 255 characters");

@@ -13,14 +13,14 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Requests;
 
 /// <summary>
-/// Loads, lists and removes images for clients. Each request has its own connection to the manager, so that large images do not delay the
-/// heartbeats of the node. Runs in its own mailbox for the same reason.
+/// Loads, lists and removes images for clients. Uses a dedicated mailbox and a separate manager connection per request so that large images
+/// do not delay heartbeats.
 /// </summary>
-/// <param name="executors">The executors of the node. The first one with images is used.</param>
+/// <param name="executors">The node's executors. The first one that supports images is used.</param>
 /// <param name="connector">Connects to managers.</param>
-/// <param name="mailbox">Copies the data of images.</param>
-/// <param name="logger">Receives errors.</param>
-/// <param name="stopping">Cancelled when the agent stops. This ends all requests.</param>
+/// <param name="mailbox">The mailbox in which image data is copied.</param>
+/// <param name="logger">The logger.</param>
+/// <param name="stopping">Cancels all requests when the agent stops.</param>
 internal sealed partial class ImageRunner(
     IReadOnlyList<IExecutor> executors,
     IRpcConnector connector,
@@ -33,7 +33,7 @@ internal sealed partial class ImageRunner(
 
     /// <summary>Executes one request.</summary>
     /// <param name="manager">The address of the manager that sent the request.</param>
-    /// <param name="imagesId">The id of the request.</param>
+    /// <param name="imagesId">The request ID.</param>
     internal void Run(string manager, string imagesId) => mailbox.Post(() => ExecuteInBackgroundAsync(manager, imagesId));
 
     private async Task ExecuteInBackgroundAsync(string manager, string imagesId)
@@ -50,13 +50,13 @@ internal sealed partial class ImageRunner(
                 await call.RequestStream.WriteAsync(new ServeImagesRequest { Result = await GetResultAsync(call.ResponseStream) });
                 while (await call.ResponseStream.MoveNext(stopping))
                 {
-                    // The manager ends the call when it has received the result.
+                    // The manager completes the call once it has received the result.
                 }
             }
         }
         catch (Exception e)
         {
-            // The client or the manager has disconnected. The client receives the reason from the manager.
+            // The client or manager disconnected. The manager reports the reason to the client.
             if (!stopping.IsCancellationRequested)
             {
                 LogEnded(logger, ErrorText.Of(e));
@@ -72,7 +72,7 @@ internal sealed partial class ImageRunner(
         }
         catch (Exception e) when (e is not (RpcException or OperationCanceledException))
         {
-            // The archive is not valid, the disk is full, or the executor's code failed.
+            // The archive is invalid, the disk is full or the executor threw.
             return new NodeImagesResult { Error = e.Message.ReplaceLineEndings(" ") };
         }
     }
@@ -113,7 +113,7 @@ internal sealed partial class ImageRunner(
         }
         catch (Exception e)
         {
-            // The executor must not accept a part of the archive as complete.
+            // The executor must not mistake a truncated archive for a complete one.
             interruption = e;
         }
 
@@ -133,7 +133,7 @@ internal sealed partial class ImageRunner(
         }
         finally
         {
-            // If the executor did not read the complete archive, the rest is not needed.
+            // Discard any part of the archive that the executor did not read.
             await archive.CompleteAsync();
         }
     }

@@ -154,7 +154,7 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
         await SendAsync(new TaskFrame { End = true });
     }
 
-    // Fails the whole operation if the direction that is copied in the background fails.
+    // Fails the whole operation if the background copy fails.
     private async Task WatchAsync(Task copy)
     {
         try

@@ -11,7 +11,7 @@ using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Admits clients' operations on this node's tasks, and runs them. Runs only in the agent's mailbox.</summary>
+/// <summary>Validates and runs client operations on this node's tasks. Runs only in the agent's mailbox.</summary>
 internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet tasks, Mailbox mailbox, ILogger logger)
 {
     // Each kind of operation is counted separately, so that tunnels cannot starve runs.
@@ -93,7 +93,7 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         }
     }
 
-    // A request can overtake the assignment of its task.
+    // A request can arrive before its task has been assigned.
     private async Task<TaskRunner> FindTaskAsync(Operation operation)
     {
         string id = operation.Channel.Request.TaskId;

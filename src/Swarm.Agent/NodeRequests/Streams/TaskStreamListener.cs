@@ -12,8 +12,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Agent.Requests;
 
 /// <summary>
-/// Keeps the node reachable for clients while it has tasks. It has its own connection, because sessions need a leader and streams must
-/// outlive them. Runs only in the agent's mailbox.
+/// Keeps the node reachable by clients while it has tasks. Uses a separate connection because streams must outlive sessions, which depend
+/// on a leader. Runs only in the agent's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // The token source has no timer.
 internal sealed partial class TaskStreamListener
@@ -145,7 +145,7 @@ internal sealed partial class TaskStreamListener
             }
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
-                // A SwarmKit manager.
+                // SwarmKit managers do not support task streams.
                 excluded.Add(manager);
                 continue;
             }
@@ -173,7 +173,8 @@ internal sealed partial class TaskStreamListener
                 _preferred = manager;
             }
 
-            // Heartbeats vouch for the session's manager. Any other one could fall silent unnoticed.
+            // Heartbeats monitor only the session's manager. A stream to any other remote manager could fail silently, so renew it
+            // periodically.
             bool isMonitored = manager == OwnManager || (_hasSession == true && manager == _preferred);
             expiry.CancelAfter(isMonitored ? Timeout.InfiniteTimeSpan : RenewalInterval);
             for (uint i = 0; i < Math.Min(call.ResponseStream.Current.Count, MaxDials); i++)

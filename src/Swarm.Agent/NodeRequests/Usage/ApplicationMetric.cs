@@ -7,8 +7,8 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Internal;
 
-/// <summary>A metric that the application supplies. Its value is the total of a service.</summary>
-/// <param name="Name">The name in the target "metric=NAME:VALUE".</param>
+/// <summary>An application-supplied metric whose value is the total for a service.</summary>
+/// <param name="Name">The name used in the scaling target "metric=NAME:VALUE".</param>
 /// <param name="Read">Reads the value.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ApplicationMetric(string Name, Func<CancellationToken, Task<double>> Read);

@@ -9,10 +9,10 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Measures the values on which services scale: the use of tasks, and metrics. Runs only in the agent's mailbox.</summary>
-/// <param name="metrics">The metrics of the application by name, each with the mailbox that calls it. So a metric can block.</param>
-/// <param name="usage">Measures the CPU time and the memory of tasks.</param>
-/// <param name="getRunning">Gets the running tasks of the node.</param>
+/// <summary>Collects the task resource usage and metrics that drive autoscaling. Runs only in the agent's mailbox.</summary>
+/// <param name="metrics">The application metrics by name, each with a separate mailbox so that it can safely block.</param>
+/// <param name="usage">Measures task CPU time and memory.</param>
+/// <param name="getRunning">Returns the node's running tasks.</param>
 internal sealed class LoadMeter(
     IReadOnlyDictionary<string, (ApplicationMetric Metric, Mailbox Mailbox)> metrics,
     UsageReporter usage,
@@ -28,7 +28,10 @@ internal sealed class LoadMeter(
     private readonly Dictionary<string, Task<double>> _calls = new(StringComparer.Ordinal);
     private Dictionary<string, (double Value, DateTimeOffset At)> _counters = new(StringComparer.Ordinal);
 
-    /// <summary>Gets or sets whether the node is a manager. Only managers read pages outside of tasks, so that large clusters do not overload them.</summary>
+    /// <summary>
+    /// Gets or sets whether the node is a manager. Only managers scrape external metrics endpoints, so that large clusters do not overload
+    /// them.
+    /// </summary>
     internal bool IsManager { get; set; }
 
     /// <summary>Measures all values that this node can supply.</summary>
@@ -129,7 +132,7 @@ internal sealed class LoadMeter(
         CancellationToken token = guard.Token;
         try
         {
-            // A function that hangs gets no more calls.
+            // Do not call the metric again while an earlier call is still pending.
             if (_calls.GetValueOrDefault(name) is not { IsCompleted: false } call)
             {
                 call = CallAsync(name, token);
@@ -144,7 +147,8 @@ internal sealed class LoadMeter(
         }
     }
 
-    // This task ends in the agent's mailbox. With the task of the other mailbox, WaitAsync would continue on the thread pool.
+    // Awaiting here makes the task complete in the agent's mailbox. Calling WaitAsync directly on the other mailbox's task would resume on
+    // the thread pool.
     private async Task<double> CallAsync(string name, CancellationToken token) =>
         await metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
 
@@ -155,7 +159,7 @@ internal sealed class LoadMeter(
         Dictionary<string, (double Value, DateTimeOffset At)> before
     )
     {
-        // The query can contain a token, and errors reach the log.
+        // Strip the query string, which may contain a token, because errors are logged.
         string page = "",
             error = "",
             address = service.MetricsEndpoint.Split('?')[0];
@@ -185,7 +189,8 @@ internal sealed class LoadMeter(
             }
             else if (isCounter && double.IsFinite(value.Value) && value.Value >= 0)
             {
-                // The rate needs two values. A counter falls if its program restarts. A rate would hide an invalid value from the leader.
+                // A rate needs two samples with no counter reset in between. Invalid values bypass this conversion so that the leader sees
+                // them.
                 string key = $"{service.ServiceId} {value.TaskId} {name}";
                 DateTimeOffset now = _clock.Now;
                 _counters[key] = (value.Value, now);

@@ -10,15 +10,15 @@ using Swarm.Core.Internal;
 namespace Swarm.Agent.Requests;
 
 /// <summary>
-/// Reports the load of the services that scale by themselves. Does nothing while no service scales. Clients and other values have separate
-/// reports, so that a slow metric never delays a waiting client. Runs only in the agent's mailbox.
+/// Reports the load of autoscaled services, and is idle when there are none. Traffic is reported separately so that a slow metric never
+/// delays a waiting client. Runs only in the agent's mailbox.
 /// </summary>
-/// <param name="options">The options of the agent.</param>
-/// <param name="meter">Measures the tasks and reads the metrics.</param>
-/// <param name="mailbox">The mailbox of the agent.</param>
-/// <param name="networksMailbox">Calls the sources of traffic.</param>
-/// <param name="logger">Receives errors.</param>
-/// <param name="stopping">Cancelled when the agent stops.</param>
+/// <param name="options">The agent options.</param>
+/// <param name="meter">Collects task usage and metrics.</param>
+/// <param name="mailbox">The agent's mailbox.</param>
+/// <param name="networksMailbox">The mailbox in which traffic sources are called.</param>
+/// <param name="logger">The logger.</param>
+/// <param name="stopping">A token that is canceled when the agent stops.</param>
 internal sealed partial class LoadReporter(
     SwarmAgentOptions options,
     LoadMeter meter,
@@ -30,7 +30,7 @@ internal sealed partial class LoadReporter(
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    // Many waiting clients share one report.
+    // Coalesces a burst of waiting clients into one report.
     private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
 
     private IReadOnlyList<ScaledService> _services = [];
@@ -41,13 +41,13 @@ internal sealed partial class LoadReporter(
     private bool _isTrafficKnown;
     private int _isWakePosted;
 
-    /// <summary>Gets whether the node has a list of services from a manager.</summary>
+    /// <summary>Gets whether there are any autoscaled services to report on.</summary>
     internal bool HasServices => _services.Count > 0;
 
-    /// <summary>Sets the connection for the next reports.</summary>
+    /// <summary>Sets the connection for subsequent reports.</summary>
     internal void Connect(SessionConnection connection) => _connection = connection;
 
-    /// <summary>Replaces the list of the services that scale. It stays valid until a manager sends another list.</summary>
+    /// <summary>Replaces the list of autoscaled services, which remains in effect until a manager sends another.</summary>
     internal void SetServices(IReadOnlyList<ScaledService> services)
     {
         _services = services;
@@ -77,7 +77,7 @@ internal sealed partial class LoadReporter(
             _pause = pause;
             IReadOnlyList<ScaledService> services = _services;
 
-            // A lost report can have contained the only sign of a client.
+            // A lost report may have held the only evidence of client activity.
             bool wasLost = isLost;
             isLost = !IsConnected || !await TryReportAsync(limit => MeasureTrafficAsync(services, wasLost, limit)) || !_isTrafficKnown;
             if (!isLost && services.Count == 0 && !HasServices)
@@ -139,7 +139,7 @@ internal sealed partial class LoadReporter(
             }
             catch (Exception e)
             {
-                // The other sources still need the list, and their waiting clients still need a task.
+                // Keep going: the other sources still need the service list, and their waiting clients still need a task.
                 _isTrafficKnown = false;
                 IReadOnlyCollection<string> waiting = (e as UncountedClientsException)?.Waiting ?? [];
                 foreach (ServiceLoad load in loads)
@@ -168,7 +168,7 @@ internal sealed partial class LoadReporter(
         return sources;
     }
 
-    // Any thread calls this method.
+    // May be called from any thread.
     private void OnClientWaiting()
     {
         if (Interlocked.Exchange(ref _isWakePosted, 1) == 0)
@@ -202,8 +202,8 @@ internal sealed partial class LoadReporter(
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented && ReferenceEquals(services, _services))
         {
-            // An older manager would never open a closed service again. A newer manager sends the list again in the next stream of requests.
-            // A list that arrived during this call stays: it can be from a newer leader, which does not repeat it.
+            // Clear the list, because an older manager would never reopen a service that scaled to zero. A newer manager resends it on the
+            // next request stream. Keep a list received during this call, as it may come from a newer leader that will not resend it.
             SetServices([]);
             LogManagerTooOld(logger);
         }

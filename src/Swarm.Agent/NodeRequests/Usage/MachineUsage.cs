@@ -4,12 +4,12 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Measures all programs of a Linux machine. The formats are in proc(5).</summary>
+/// <summary>Measures machine-wide resource usage on Linux. See proc(5) for the file formats.</summary>
 internal static class MachineUsage
 {
     private const double TicksPerSecond = 100;
 
-    /// <summary>Reads the CPU time since the boot, and the memory in use. Null if the system does not provide them.</summary>
+    /// <summary>Returns CPU time since boot and memory in use, or null if they are unavailable.</summary>
     public static TaskMeasurement? Measure()
     {
         try
@@ -18,12 +18,12 @@ internal static class MachineUsage
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or OverflowException)
         {
-            // A sandbox hides the files. The tasks are still measured.
+            // A sandbox may hide these files. Tasks can still be measured.
             return null;
         }
     }
 
-    /// <summary>Parses the two files. Idle time, waits for the disk and memory for caches do not count.</summary>
+    /// <summary>Parses /proc/stat and /proc/meminfo, excluding idle time, I/O wait and cache memory.</summary>
     public static TaskMeasurement? Parse(string[] stat, string[] memory) =>
         Numbers(stat, "cpu ") is [var user, var nice, var system, _, _, var interrupts, var softInterrupts, ..]
         && Numbers(memory, "MemTotal:") is [var total]

@@ -9,14 +9,16 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Reads pages in the text format of Prometheus ("Exposition formats", version 0.0.4). Thread-safe.</summary>
+/// <summary>Scrapes metrics in the Prometheus text format ("Exposition formats", version 0.0.4). This class is thread-safe.</summary>
 internal static class MetricsEndpoint
 {
     private const int MaxBytes = 4 << 20;
 
-    /// <summary>Downloads a page.</summary>
-    /// <param name="address">A URL. For a task: ":PORT/PATH", or "/PATH" for the first port that the task has reported.</param>
-    /// <param name="task">The status of the task that serves the page. Null for a URL.</param>
+    /// <summary>Downloads the text served by a metrics endpoint.</summary>
+    /// <param name="address">
+    /// A URL, or a task endpoint given as ":PORT/PATH" or "/PATH". The latter uses the task's first reported port.
+    /// </param>
+    /// <param name="task">The status of the task that serves the endpoint, or null for a URL.</param>
     /// <param name="cancellationToken">Cancels the download.</param>
     public static async Task<string> ReadAsync(string address, ClusterTaskStatus? task, CancellationToken cancellationToken)
     {
@@ -44,9 +46,12 @@ internal static class MetricsEndpoint
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellationToken);
     }
 
-    /// <summary>Adds the samples of a metric.</summary>
-    /// <param name="metric">A name. It can have labels that the samples must have: <c>jobs{queue="mail"}</c>.</param>
-    /// <returns>The sum: null without a sample, NaN with an invalid sample, or the first negative sample. And whether the metric is a counter.</returns>
+    /// <summary>Sums a metric's samples.</summary>
+    /// <param name="metric">The metric name, with optional label filters, such as <c>jobs{queue="mail"}</c>.</param>
+    /// <returns>
+    /// The sum and whether the metric is a counter. The sum is null if no sample matches and NaN if one is invalid. If any sample is
+    /// negative, the first such value is returned instead.
+    /// </returns>
     public static (double? Sum, bool IsCounter) Find(string page, string metric)
     {
         string[] parts = metric.TrimEnd('}').Split('{');
@@ -69,7 +74,7 @@ internal static class MetricsEndpoint
                 && HasLabels(line, labels)
             )
             {
-                // Labels can contain all characters. A timestamp can follow the value.
+                // Label values may contain any character, and a timestamp may follow the sample value.
                 ReadOnlySpan<char> rest = line[Math.Max(name.Length, line.LastIndexOf('}') + 1)..].TrimStart();
                 ReadOnlySpan<char> number = rest.IndexOfAny(' ', '\t') is >= 0 and var end ? rest[..end] : rest;
                 double value = number switch
@@ -79,7 +84,7 @@ internal static class MetricsEndpoint
                     _ => double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out double parsed) ? parsed : double.NaN,
                 };
 
-                // A negative sample is an error. Other samples must not hide it.
+                // A negative sample indicates an error, so do not let other samples mask it.
                 if (sum is not < 0)
                 {
                     sum = value < 0 ? value : (sum ?? 0) + value;
@@ -97,7 +102,7 @@ internal static class MetricsEndpoint
         return labels.All(label => "{, \t".Any(before => text.Contains(before + label, StringComparison.Ordinal)));
     }
 
-    // Checks the addresses that it connects to, because a name can lead to another address each time.
+    // Validate addresses at connect time, because a name can resolve differently on each lookup.
     private static async ValueTask<Stream> ConnectToUrlAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         IPAddress[] addresses = await System.Net.Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
@@ -110,7 +115,7 @@ internal static class MetricsEndpoint
         return await OpenAsync(socket, () => socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken));
     }
 
-    // A socket belongs to the network namespace in which it was created. So the task needs no published port.
+    // Create the socket in the task's network namespace so that the port does not need to be published.
     private static async ValueTask<Stream> ConnectAsync(int pid, SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
         string path = $"/proc/{pid}/ns/net";

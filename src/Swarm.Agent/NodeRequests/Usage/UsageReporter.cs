@@ -13,11 +13,11 @@ using Swarm.Runtime;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Measures the running tasks, and reports the values to the manager. Runs only in the agent's mailbox.</summary>
-/// <param name="options">The options of the agent.</param>
-/// <param name="getRunning">Gets the running tasks of the node.</param>
-/// <param name="mailbox">The mailbox of the agent.</param>
-/// <param name="logger">Receives errors.</param>
+/// <summary>Measures the resource usage of running tasks and reports it to the manager. Runs only in the agent's mailbox.</summary>
+/// <param name="options">The agent options.</param>
+/// <param name="getRunning">Returns the node's running tasks.</param>
+/// <param name="mailbox">The agent's mailbox.</param>
+/// <param name="logger">The logger.</param>
 internal sealed partial class UsageReporter(
     SwarmAgentOptions options,
     Func<IEnumerable<TaskRunner>> getRunning,
@@ -25,16 +25,16 @@ internal sealed partial class UsageReporter(
     ILogger logger
 )
 {
-    // The first values need two measurements.
+    // The delay between the two samples needed for the first report.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicClock _clock = new(mailbox.Time);
     private CancellationTokenSource? _end;
 
-    /// <summary>Starts to measure. If the reporter already measures, it starts again with the new interval.</summary>
-    /// <param name="connection">The connection of the session.</param>
-    /// <param name="interval">The time between two reports, at least 1 s.</param>
+    /// <summary>Starts measuring, or restarts with the new interval if already running.</summary>
+    /// <param name="connection">The session connection.</param>
+    /// <param name="interval">The reporting interval. The minimum is 1 second.</param>
     internal void Start(SessionConnection connection, TimeSpan interval)
     {
         Stop();
@@ -43,7 +43,6 @@ internal sealed partial class UsageReporter(
         mailbox.Observe(RunAsync(connection, interval > MinInterval ? interval : MinInterval, end.Token));
     }
 
-    /// <summary>Stops to measure.</summary>
     internal void Stop()
     {
         _end?.Cancel();
@@ -68,7 +67,7 @@ internal sealed partial class UsageReporter(
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
-            // Nobody reads the values any longer, or the session has ended.
+            // Reporting was stopped or the session closed.
         }
     }
 
@@ -95,7 +94,7 @@ internal sealed partial class UsageReporter(
         }
     }
 
-    // Measures several tasks at the same time, because an engine can need some milliseconds for each of them.
+    // Measure tasks concurrently, because an engine can take several milliseconds per task.
     internal async Task<Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>> MeasureAsync(
         IEnumerable<TaskRunner> tasks,
         CancellationToken end
@@ -135,7 +134,7 @@ internal sealed partial class UsageReporter(
         }
         catch (Exception e)
         {
-            // The executor's code failed, or did not respond in time. The values of other tasks are still reported.
+            // The executor threw or timed out. Other tasks are still reported.
             LogNotMeasured(logger, task.Id, e is OperationCanceledException ? "the executor did not respond in time" : e.Message);
         }
     }
@@ -158,7 +157,7 @@ internal sealed partial class UsageReporter(
 }
 
 /// <summary>
-/// Calculates how many CPUs each task used between two measurements. Deterministic, without clock or I/O. Not thread-safe.
+/// Calculates each task's CPU usage between consecutive samples. This class is deterministic, uses no clock or I/O, and is not thread-safe.
 /// </summary>
 internal sealed class UsageRates
 {
@@ -167,7 +166,7 @@ internal sealed class UsageRates
     private Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> _last = new(StringComparer.Ordinal);
 
     /// <summary>Processes the measurements of all running tasks.</summary>
-    /// <returns>The use of each task that was measured before. A new task is missing until the next call.</returns>
+    /// <returns>The usage of each task that has a previous sample. New tasks appear from the next call onward.</returns>
     internal List<TaskUsage> Update(Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> measured)
     {
         var usages = new List<TaskUsage>();
@@ -175,7 +174,7 @@ internal sealed class UsageRates
         {
             if (_last.TryGetValue(taskId, out (TaskMeasurement Value, DateTimeOffset At) last) && at > last.At)
             {
-                // A process that ended can take its CPU time with it.
+                // Total CPU time can decrease when a process exits.
                 double used = Math.Max(0, (value.CpuTime - last.Value.CpuTime) / (at - last.At));
                 usages.Add(
                     new TaskUsage

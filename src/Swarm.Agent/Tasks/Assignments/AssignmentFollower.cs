@@ -9,14 +9,14 @@ using Swarm.Api;
 namespace Swarm.Agent.Assignments;
 
 /// <summary>
-/// The I/O adapter of <see cref="AssignmentsMachine"/>. Reads the stream of assignments and applies them. Runs only in the agent's mailbox.
+/// Reads the assignment stream and applies the changes produced by <see cref="AssignmentsMachine"/>. Runs only in the agent's mailbox.
 /// </summary>
 /// <param name="machine">The state machine.</param>
 /// <param name="dependencies">Receives secrets and configs.</param>
 /// <param name="volumes">Receives cluster volumes.</param>
 /// <param name="tasks">Receives tasks.</param>
-/// <param name="prepare">Waits until executors and networks are ready for the tasks of a message.</param>
-/// <param name="logger">Receives warnings.</param>
+/// <param name="prepare">Waits until the executors and networks are ready for a message's tasks.</param>
+/// <param name="logger">The logger.</param>
 internal sealed partial class AssignmentFollower(
     AssignmentsMachine machine,
     NodeDependencies dependencies,
@@ -34,8 +34,8 @@ internal sealed partial class AssignmentFollower(
     private CancellationToken _sessionClosed;
     private TaskCompletionSource? _refresh;
 
-    /// <summary>Reads the stream of assignments until it ends. Opens a new stream after each gap.</summary>
-    /// <returns>Always false: when the stream ends, the session also ends.</returns>
+    /// <summary>Reads the assignment stream until it closes, reopening it after a missed message.</summary>
+    /// <returns>Always false, because the session closes with the stream.</returns>
     internal async Task<bool> FollowAsync(SessionConnection connection)
     {
         while (true)
@@ -70,7 +70,8 @@ internal sealed partial class AssignmentFollower(
         await refresh.Task;
     }
 
-    // Returns true after a gap, so that the caller opens a new stream. If the first message already has a gap, a new stream would not help.
+    // Returns true if a message was missed and the stream should be reopened. A gap in the first message throws, because reopening would
+    // not help.
     private async Task<bool> ReadStreamAsync(SessionConnection connection, TaskCompletionSource? refresh)
     {
         machine.BeginStream();

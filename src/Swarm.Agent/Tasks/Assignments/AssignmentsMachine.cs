@@ -9,21 +9,21 @@ using Item = Swarm.Api.Assignment.ItemOneofCase;
 namespace Swarm.Agent.Assignments;
 
 /// <summary>
-/// Processes the stream of assignments. A complete message replaces the whole set. An incremental message changes parts of it. The tokens
-/// <c>applies_to</c> and <c>results_in</c> link the messages and reveal a missing message. Secrets and configs are always added before the
-/// tasks that need them, and removed after these tasks. Cluster volumes are released only on request, also if the node does not know them:
-/// it may have made them available before a restart. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Processes the assignment stream. Complete messages replace all assignments and incremental messages update them; the <c>applies_to</c>
+/// and <c>results_in</c> tokens reveal missed messages. Secrets and configs are added before, and removed after, the tasks that need them.
+/// Requests to release a cluster volume are honored even for unknown volumes, which may have been published before a restart. This state
+/// machine is deterministic, uses no clock or I/O, and is not thread-safe.
 /// </summary>
 internal sealed class AssignmentsMachine
 {
-    // The value is null for a task from before a restart, until the first complete message.
+    // Tasks restored after a restart map to null until the first complete message.
     private readonly SortedDictionary<string, ClusterTask?> _tasks = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _secrets = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _configs = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, VolumeAssignment> _volumes = new(StringComparer.Ordinal);
 
-    // Secrets and configs that are missing from the last complete message. A new leader can send them later, for example if a secret has a
-    // driver. So they stay while a task or a volume uses them.
+    // Secrets and configs missing from the last complete message. They are kept while a task or volume uses them, because a new leader may
+    // send them late, as with driver-backed secrets.
     private readonly List<(Item Kind, string Id)> _unconfirmed = [];
     private string? _token;
 
@@ -45,7 +45,7 @@ internal sealed class AssignmentsMachine
         }
     }
 
-    /// <summary>Gets the ids of all tasks in a complete message.</summary>
+    /// <summary>Gets the IDs of all tasks in a complete message.</summary>
     internal static IEnumerable<string> GetTaskIds(AssignmentsMessage message) =>
         from change in message.Changes
         where change is { Action: Action.Update, Assignment.ItemCase: Item.Task }
@@ -72,7 +72,7 @@ internal sealed class AssignmentsMachine
             gone = [],
             unneeded = [];
 
-        // The changes are sorted by kind below. So only the last change of each object may remain.
+        // Keep only the last change to each object, because changes are reordered by kind below.
         var last = new OrderedDictionary<(Item Kind, string Id), AssignmentChange>();
         foreach (AssignmentChange change in message.Changes)
         {
@@ -132,7 +132,7 @@ internal sealed class AssignmentsMachine
             }
         }
 
-        // The plugin of a volume can need a secret.
+        // Apply volumes after secrets, which their plugins may need.
         dependencies = [.. dependencies.OrderBy(static o => o is AssignmentOutput.VolumeUpdated or AssignmentOutput.VolumeRemoved)];
         return [.. dependencies, .. tasks, .. gone, .. unneeded];
     }
@@ -201,7 +201,7 @@ internal sealed class AssignmentsMachine
         };
 }
 
-/// <summary>A change that the node must apply. Apply the changes in the given order.</summary>
+/// <summary>A change for the node to apply. Changes must be applied in order.</summary>
 internal abstract record AssignmentOutput
 {
     /// <summary>A secret is new or has changed.</summary>
@@ -226,11 +226,11 @@ internal abstract record AssignmentOutput
     internal sealed record VolumeUpdated(VolumeAssignment Volume) : AssignmentOutput;
 
     /// <summary>
-    /// A cluster volume must be released on this node. If <paramref name="IsAwaited"/> is true, the managers wait for a report. Otherwise
-    /// they no longer know the volume.
+    /// A cluster volume must be released on this node. <paramref name="IsAwaited"/> is true if the managers are waiting for confirmation,
+    /// or false if they no longer track the volume.
     /// </summary>
     internal sealed record VolumeRemoved(VolumeAssignment Volume, bool IsAwaited) : AssignmentOutput;
 
-    /// <summary>A message is missing. Open a new stream, because a new stream starts with a complete set.</summary>
+    /// <summary>A message was missed. Reopen the stream to receive a complete set of assignments.</summary>
     internal sealed record Gap(string Expected, string Actual) : AssignmentOutput;
 }

@@ -8,8 +8,8 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Assignments;
 
 /// <summary>
-/// The secrets and configs that are assigned to this node. They exist only in memory. Any thread can read them. Only the agent's mailbox
-/// writes them.
+/// Holds the node's assigned secrets and configs, in memory only. They can be read from any thread but are written only in the agent's
+/// mailbox.
 /// </summary>
 /// <param name="networks">Connects tasks to networks.</param>
 /// <param name="getVolumePath">Gets the path of a cluster volume. Can be called from any thread.</param>
@@ -21,7 +21,7 @@ internal sealed class NodeDependencies(ITaskNetworks networks, Func<string, stri
 
     public ITaskNetworks Networks => networks;
 
-    /// <summary>Waits until the cluster volumes of a task are available. Can be called from any thread.</summary>
+    /// <summary>Waits until a task's cluster volumes are available. Can be called from any thread.</summary>
     public Func<ClusterTask, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
 
     /// <summary>Reads the nodes' public addresses. Can be called from any thread.</summary>

@@ -8,10 +8,10 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Assignments;
 
 /// <summary>
-/// The secrets and configs of one task. Managers send the data of secret drivers for each task separately, with an id of the form
-/// SECRET.TASK. Thread-safe.
+/// Resolves a task's secrets and configs. Managers send driver-backed secrets per task, with IDs of the form SECRET.TASK. This class is
+/// thread-safe.
 /// </summary>
-/// <param name="node">The secrets and configs of the node.</param>
+/// <param name="node">The node's secrets and configs.</param>
 internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : ITaskDependencies
 {
     public ITaskNetworks Networks => node.Networks;
@@ -25,7 +25,7 @@ internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : 
 
     public string? GetVolumePath(string id) => node.GetVolumePath(id);
 
-    /// <summary>Gets the ids under which the node can have the secrets and configs of a task. Empty if the task uses none.</summary>
+    /// <summary>Gets every ID under which the node might store a task's secrets and configs.</summary>
     internal static IEnumerable<string> GetIds(ClusterTask task)
     {
         IEnumerable<string> ids = (task.Spec?.ResourceReferences ?? [])

@@ -11,17 +11,16 @@ using Swarm.Unix.Internal;
 namespace Swarm.Agent;
 
 /// <summary>
-/// Stores tasks in one file. Each write appends a record with a checksum, and flushes it to disk. So the data survives <c>kill -9</c> and
-/// power loss. When the file has doubled, a new file with only the current tasks replaces it. Blocking calls run in a separate mailbox. Only
-/// one agent can use the file: a second process gets an error. A damaged file gets the ending <c>.damaged</c>, and the store continues with a
-/// new file.
+/// Stores tasks in a single file that survives <c>kill -9</c> and power loss. Each write appends a checksummed record and flushes it to
+/// disk, and the file is compacted once it has doubled in size. Blocking I/O runs in a separate mailbox. The file is locked, so a second
+/// process cannot open it. A corrupt file is renamed with a <c>.damaged</c> suffix and replaced with a new one.
 /// </summary>
 public sealed partial class FileTaskStateStore : ITaskStateStore
 {
-    // Without this, a file with few tasks would be replaced after a few writes.
+    // Prevents a small file from being compacted every few writes.
     private const int MinGrowth = 1024 * 1024;
 
-    // The errors with which a disk reports a part that it cannot read: EIO, EBADMSG and EUCLEAN.
+    // Error codes for unreadable data on disk: EIO, EBADMSG and EUCLEAN.
     private static readonly int[] ReadErrors = [5, 74, 117];
 
     private readonly string _path;
@@ -30,14 +29,16 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
     private SortedDictionary<string, StoredTask> _tasks = new(StringComparer.Ordinal);
     private FileStream? _lock;
 
-    // The end of the last complete record. Null if the next write must replace the file.
+    // The end offset of the last complete record, or null if the next write must replace the file.
     private long? _end;
     private long _maxLength;
 
-    /// <summary>Sets the file path. <see cref="LoadAsync"/> opens the file.</summary>
-    /// <param name="path">The file. If the file or its directory does not exist, it is created. Only the owner can access the new file.</param>
-    /// <param name="mailboxes">Creates the mailbox for blocking calls. Null uses the thread pool.</param>
-    /// <param name="logger">Receives a warning if the file is damaged. Null disables logging.</param>
+    /// <summary>Creates a store for the given file, which <see cref="LoadAsync"/> opens.</summary>
+    /// <param name="path">
+    /// The file path. The file and its directory are created if needed. A new file is accessible only to its owner.
+    /// </param>
+    /// <param name="mailboxes">The mailbox factory for blocking I/O, or null to use the thread pool.</param>
+    /// <param name="logger">The logger for corruption warnings, or null to disable logging.</param>
     public FileTaskStateStore(string path, IMailboxFactory? mailboxes = null, ILogger? logger = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -184,11 +185,11 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
 
     private void Write(IReadOnlyList<TaskStateWrite> writes)
     {
-        // After a failed write or flush, nobody knows what the file contains.
+        // If the write or flush fails, the file's contents are unknown, so the next write must replace it.
         long? end = _end;
         _end = null;
 
-        // The file has another length if a crash left an incomplete record, or if someone has deleted or replaced it.
+        // A length mismatch means that a crash left a partial record or the file was deleted or replaced.
         if (end < _maxLength && new FileInfo(_path) is { Exists: true } found && found.Length == end)
         {
             byte[] record = TaskStateFormat.Encode(writes);
@@ -214,7 +215,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         }
         finally
         {
-            // An incomplete file must not keep the last free space of the disk.
+            // Do not let a partial file take up the remaining disk space.
             File.Delete(_path + SafeFile.NewSuffix);
         }
 

@@ -4,8 +4,8 @@ using Swarm.Core;
 namespace Swarm.Agent;
 
 /// <summary>
-/// Stores the agent's tasks. With this state, a node can continue its tasks after a crash, even if no manager is reachable. The agent calls
-/// one method at a time, from its mailbox. Implementations must not block the mailbox: run blocking I/O elsewhere.
+/// Persists the agent's tasks so that a node can resume them after a crash, even if no manager is reachable. The agent calls one method at
+/// a time from its mailbox, so implementations must run blocking I/O elsewhere.
 /// </summary>
 public interface ITaskStateStore : IAsyncDisposable
 {
@@ -14,14 +14,14 @@ public interface ITaskStateStore : IAsyncDisposable
 
     /// <summary>Opens the store and reads all tasks.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The tasks, ordered by id.</returns>
-    /// <exception cref="SwarmException">The store cannot be read. The message contains the location and what to do.</exception>
+    /// <returns>The tasks, ordered by ID.</returns>
+    /// <exception cref="SwarmException">The store cannot be read. The message gives its location and a suggested fix.</exception>
     Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken);
 
-    /// <summary>Writes a batch of tasks, all or none. After the call succeeds, the data survives a crash of the machine.</summary>
-    /// <param name="writes">The writes. If a task occurs twice, the later write counts.</param>
+    /// <summary>Atomically writes a batch of tasks. Once the call succeeds, the data survives a machine crash.</summary>
+    /// <param name="writes">The writes to apply. If a task appears more than once, the last write wins.</param>
     /// <param name="cancellationToken">Cancels the wait. The writes may still happen.</param>
-    /// <returns>Completes when the data is durable.</returns>
+    /// <returns>A task that completes when the data is durable.</returns>
     /// <exception cref="SwarmException">The writes failed. Nothing was written.</exception>
     Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken);
 }

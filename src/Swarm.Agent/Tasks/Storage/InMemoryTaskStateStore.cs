@@ -4,14 +4,14 @@ using Swarm.Agent.Tasks;
 namespace Swarm.Agent;
 
 /// <summary>
-/// Stores tasks in memory. Use this store for tests and simulations, and for hosts whose tasks end with the process. To simulate a disk
-/// that survives a crash, pass the same instance to a second agent. Not thread-safe.
+/// Stores tasks in memory, for tests, simulations and hosts whose tasks do not outlive the process. To simulate a disk that survives a
+/// crash, pass the same instance to a second agent. This class is not thread-safe.
 /// </summary>
 public sealed class InMemoryTaskStateStore : ITaskStateStore
 {
     private readonly SortedDictionary<string, StoredTask> _tasks = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the stored tasks, ordered by task id.</summary>
+    /// <summary>Gets the stored tasks, ordered by ID.</summary>
     public IReadOnlyCollection<StoredTask> Tasks => _tasks.Values;
 
     /// <inheritdoc/>

@@ -6,9 +6,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Writes task states to the state store. Writes that arrive during a write are combined into the next batch. So many tasks can change at
-/// the same time with few disk syncs. A failed write is repeated until it succeeds, because a task must not continue before its state is on
-/// disk. Meanwhile, <see cref="Problem"/> has the reason. Runs only in the agent's mailbox.
+/// Persists task states, batching concurrent writes to minimize disk syncs. A task must not proceed until its state is durable, so failed
+/// writes are retried indefinitely and reported in <see cref="Problem"/>. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox, TimeSpan retryDelay, ILogger logger)
 {
@@ -22,30 +21,30 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
     private DateTimeOffset _logged;
     private CancellationToken _stopping;
 
-    /// <summary>Raised when <see cref="Problem"/> is set after writes had succeeded.</summary>
+    /// <summary>Raised when writes start failing, after <see cref="Problem"/> is set.</summary>
     internal event Action? Failed;
 
-    /// <summary>Raised once for each task that waits until its state can be written.</summary>
+    /// <summary>Raised once for each task that is blocked by a failing write.</summary>
     internal event Action<string>? TaskWaits;
 
-    /// <summary>The reason why states cannot be written. Empty if the last write succeeded. Any thread can read it.</summary>
+    /// <summary>Gets the last write's error, or an empty string if it succeeded. Can be read from any thread.</summary>
     internal string Problem { get; private set; } = "";
 
     internal ITaskBlobStore Blobs => store.Blobs;
 
-    /// <summary>Sets the token that ends the retries of failed writes.</summary>
-    /// <param name="stopping">Cancelled when the agent stops.</param>
+    /// <summary>Sets the token that cancels write retries.</summary>
+    /// <param name="stopping">A token that is canceled when the agent stops.</param>
     internal void Start(CancellationToken stopping) => _stopping = stopping;
 
     /// <summary>Writes the state of one task.</summary>
-    /// <returns>True if the write is durable. False if the agent stopped before that.</returns>
+    /// <returns>True once the write is durable, or false if the agent stopped first.</returns>
     internal Task<bool> WriteAsync(TaskStateWrite write)
     {
         _pending.Add(write);
         Task<bool> done = _done.Task;
         if (!_isRunning)
         {
-            // Starts in a separate mailbox turn, so that all writes of the current turn are in the same batch.
+            // Defer to a later mailbox turn so that this turn's writes are batched together.
             _isRunning = true;
             mailbox.Post(RunAsync);
         }
@@ -80,7 +79,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
             }
             catch (SwarmException e)
             {
-                // The next attempt follows after a second, usually with the same error.
+                // Throttle logging, because retries are frequent and usually fail with the same error.
                 DateTimeOffset now = _clock.Now;
                 if (e.Message != Problem || now - _logged >= LogInterval)
                 {

@@ -7,13 +7,12 @@ using Swarm.Api.Objects;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// The format of <see cref="FileTaskStateStore"/>: a header, then records. The first record contains all tasks at one moment. Each other
-/// record contains one batch of writes.
+/// The <see cref="FileTaskStateStore"/> file format: a header, a record with a snapshot of all tasks, and then one record per batch of
+/// writes.
 /// </summary>
 /// <remarks>
-/// A record has the length of its content (4 bytes, little-endian), the complement of this length, 8 bytes of the SHA-256 of the content,
-/// and the content. For each write, the content has these values of Protobuf, without tags: the task id, the flags, the task, the status
-/// and the agent's data.
+/// A record consists of the payload length (4 bytes, little-endian), its bitwise complement, the first 8 bytes of the payload's SHA-256
+/// hash, and the payload. Each write in the payload is a sequence of untagged Protobuf values: task ID, flags, task, status and agent data.
 /// </remarks>
 internal static class TaskStateFormat
 {
@@ -29,10 +28,10 @@ internal static class TaskStateFormat
         Data = 8,
     }
 
-    /// <summary>Gets the first bytes of a file. The last byte is the version of the format.</summary>
+    /// <summary>Gets the file header, whose last byte is the format version.</summary>
     public static ReadOnlySpan<byte> Header => "SWTASKS\u0002"u8;
 
-    /// <summary>Creates a record.</summary>
+    /// <summary>Encodes a batch of writes as one record.</summary>
     public static byte[] Encode(IEnumerable<TaskStateWrite> writes)
     {
         using var bytes = new MemoryStream();
@@ -68,10 +67,12 @@ internal static class TaskStateFormat
         return record;
     }
 
-    /// <summary>Reads all complete records of a file. A crash can leave an incomplete record at the end. Nobody has relied on it.</summary>
-    /// <returns>The writes in their order, the end of the first record, and the end of the last complete record.</returns>
-    /// <exception cref="InvalidDataException">The file is damaged.</exception>
-    /// <exception cref="InvalidProtocolBufferException">A record has a correct checksum, but another content.</exception>
+    /// <summary>
+    /// Reads a file's complete records. A partial trailing record left by a crash is safe to ignore because it was never acknowledged.
+    /// </summary>
+    /// <returns>The writes in order, and the end offsets of the first and last complete records.</returns>
+    /// <exception cref="InvalidDataException">The file is corrupt.</exception>
+    /// <exception cref="InvalidProtocolBufferException">A record has a valid checksum but cannot be parsed.</exception>
     public static (List<TaskStateWrite> Writes, int FirstEnd, int End) Decode(byte[] file)
     {
         int firstEnd = file.AsSpan().StartsWith(Header) ? FindEnd(file, Header.Length) : -1;
@@ -93,7 +94,8 @@ internal static class TaskStateFormat
             start = end;
         }
 
-        // With only the records before the damage, the agent would repeat steps that it has already done.
+        // A valid record after an invalid one indicates corruption. Using only the earlier records would make the agent redo completed
+        // steps.
         return Enumerable.Range(start, file.Length - start).Any(later => FindEnd(file, later) >= 0)
             ? throw new InvalidDataException($"The record at byte {start} is not valid.")
             : (writes, firstEnd, start);

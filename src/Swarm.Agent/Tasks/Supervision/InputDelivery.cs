@@ -9,8 +9,8 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Receives a held task's input from one caller at a time, and then lets the task start. All callers have the same input, so each attempt
-/// overwrites whatever an interrupted one left behind. Runs in the agent's mailbox.
+/// Receives input for a task whose start is on hold, then lets it start. Callers upload one at a time and all send the same input, so each
+/// attempt overwrites any interrupted one. Runs in the agent's mailbox.
 /// </summary>
 internal sealed class InputDelivery(
     TaskScope scope,

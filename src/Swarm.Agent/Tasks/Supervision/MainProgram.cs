@@ -46,7 +46,7 @@ internal sealed class MainProgram(
     /// <summary>Persists the record with the current status.</summary>
     public required Func<Task> Save { get; init; }
 
-    /// <summary>Gets the captured output. Null unless the task is a run.</summary>
+    /// <summary>Gets the captured output, or null if the task is not a run.</summary>
     public ProgramOutput? Output { get; } = TaskSettings.GetMaxOutput(task) is null ? null : new ProgramOutput(scope, blobs, record);
 
     /// <summary>Gets how the program finished, unless it was told to stop first.</summary>
@@ -56,12 +56,12 @@ internal sealed class MainProgram(
 
     private bool IsOver => Exit is not null || IsStopping || scope.IsStopped;
 
-    /// <summary>Takes over a task that an earlier agent has at least begun to start.</summary>
+    /// <summary>Takes over a task that an earlier agent started or was starting.</summary>
     public void Recover(TaskState state)
     {
         _mayHaveRun = state != TaskState.Rejected;
 
-        // Neither the input files nor the executor's evidence of a start are sure to survive a power loss.
+        // A power loss can wipe out both the input files and the executor's record of the start.
         _hasLostInput = TaskSettings.IsHeld(task) && record.Started?.MayHaveRebooted(scope.Time) != false;
         record.Started ??= StartTime.Now(scope.Time);
         if (state == TaskState.Running)
@@ -72,7 +72,7 @@ internal sealed class MainProgram(
     }
 
     /// <summary>Keeps the input until the program starts. It needs no flush, because a reboot cancels the start.</summary>
-    /// <returns>The reason why it could not be stored, or null.</returns>
+    /// <returns>An error message, or null on success.</returns>
     public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input)
     {
         bool isInline = input.Length <= StoredBytes.MaxInlineBytes;
@@ -100,7 +100,7 @@ internal sealed class MainProgram(
             _mayHaveRun |= e is TaskExitException or TaskControllerException { Reason: StatusReason.ContainerUnhealthy };
             Exit ??= _mayHaveRun ? ProgramWatchdog.ToExit(e) : TaskExits.Create(Outcome.FailedToStart, e.Message);
 
-            // Nothing else stops a task once it has failed.
+            // Terminate the program here, because nothing else stops a failed task.
             await StopWatchingAsync();
             while (_mayHaveRun && ProgramWatchdog.IsTransient(await scope.CallAsync(controller!.TerminateAsync)) && !IsCanceled())
             {
@@ -131,7 +131,7 @@ internal sealed class MainProgram(
         }
     }
 
-    /// <summary>Frees the controller for a shutdown. Output is still captured.</summary>
+    /// <summary>Stops the watchdog so that the controller can be shut down. Output capture continues.</summary>
     public Task StopWatchingAsync()
     {
         IsStopping = true;
@@ -251,7 +251,7 @@ internal sealed class MainProgram(
                 return;
             }
 
-            // Reattaching before the start would replace the input. An exit is worth an immediate retry.
+            // Wait for the start, because reattaching earlier would replace the input. Skip the backoff if the program exits.
             await scope.UntilAsync(() => _isDetached || _watchdog is not null || IsOver);
             await scope.UntilAsync(
                 () => _isDetached || IsOver != wasOver,

@@ -70,7 +70,7 @@ internal sealed class OutputSpool(TaskScope scope, TaskBlobs blobs, string name,
     }
 
     /// <summary>Stops accepting output, and makes the blob durable.</summary>
-    /// <returns>What the program's record must contain.</returns>
+    /// <returns>The content to store in the program's record.</returns>
     public async Task<StoredBytes> SealAsync()
     {
         _isSealed = true;

@@ -11,7 +11,7 @@ namespace Swarm.Agent.Tasks;
 /// <summary>Captures a program's output and result, and serves them to any number of readers. Runs in the agent's mailbox.</summary>
 internal sealed class ProgramOutput
 {
-    // Marks a reader's stream that cannot be delivered in full.
+    // A sentinel offset for a stream that cannot be delivered in full.
     private const long Unreadable = long.MaxValue;
 
     private readonly TaskScope _scope;
@@ -60,7 +60,7 @@ internal sealed class ProgramOutput
             cancellationToken.ThrowIfCancellationRequested();
             await _scope.Mailbox.RunAsync(() => (chunk.Stream == LogStream.Stderr ? _error : _output).AppendAsync(chunk.Data));
 
-            // The append may have completed before it was awaited.
+            // Yield explicitly, because the await above may have completed synchronously.
             await Task.Yield();
         }
 

@@ -26,16 +26,16 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     /// <summary>Waits like <see cref="ITaskController.WaitAsync"/>. Runs in the executor's mailbox.</summary>
     public required Func<CancellationToken, Task> Wait { get; init; }
 
-    /// <summary>Runs in the executor's mailbox.</summary>
+    /// <summary>Kills the program. Runs in the executor's mailbox.</summary>
     public required Func<CancellationToken, Task> Kill { get; init; }
 
-    /// <summary>Runs in the executor's mailbox, after the program has exited.</summary>
+    /// <summary>Returns the run time after the program has exited. Runs in the executor's mailbox.</summary>
     public Func<TimeSpan?> GetRunTime { get; init; } = static () => null;
 
     /// <summary>Persists the kill reason, so that the next agent does not mistake the kill for an ordinary exit.</summary>
     public required Func<Task> Save { get; init; }
 
-    /// <summary>Gets whether the kill lets the program choose its exit code.</summary>
+    /// <summary>Gets whether the program is stopped gracefully and can therefore set its own exit code.</summary>
     public bool IsGraceful { get; init; }
 
     /// <summary>Gets or sets the latest transient executor error.</summary>
@@ -50,7 +50,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     public static string DescribeTimeout(ProgramRecord timedOut) =>
         $"timed out after {GoDuration.Format(timedOut.Timeout.GetValueOrDefault())}";
 
-    /// <summary>Converts the exception with which a program finished, or null, to its result.</summary>
+    /// <summary>Converts a program's exit exception, or null for success, to a result.</summary>
     public static TaskExit ToExit(Exception? error) =>
         error switch
         {

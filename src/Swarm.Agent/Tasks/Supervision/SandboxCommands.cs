@@ -82,7 +82,8 @@ internal sealed class SandboxCommands
         ReadOnlyMemory<byte> input = await channel.ReadInputAsync(TaskSettings.MaxInputBytes, closed);
         _scope.ThrowIfClosed(closed);
 
-        // Callers with the same ID upload side by side, so a stalled one blocks nobody. The first to finish starts the command.
+        // Callers with the same ID upload concurrently so that a stalled one cannot block the others. The first to finish starts the
+        // command.
         if (!CanStart(start.Id, record))
         {
             return;
@@ -224,7 +225,7 @@ internal sealed class SandboxCommands
         }
         else if (!_scope.IsStopped)
         {
-            // A lost connection to the executor leaves it open whether the program started.
+            // If the connection to the executor was lost, the program may or may not have started.
             Outcome outcome = ProgramWatchdog.IsTransient(error) ? Outcome.NodeLost : Outcome.FailedToStart;
             await FinishAsync(command, TaskExits.Create(outcome, error!.Message));
         }
@@ -315,7 +316,7 @@ internal sealed class SandboxCommands
         Evict();
     }
 
-    // Evictions are not logged, because recovery repeats them.
+    // Evictions are not journaled, because recovery reapplies them.
     private void Evict()
     {
         List<ProgramOutput> finished = [.. _commands.Values.Where(static command => command.Result is not null)];

@@ -11,7 +11,7 @@ internal sealed record StartTime(string BootId, long Timestamp, long UtcTicks)
 
     public static StartTime Now(TimeProvider time) => new(CurrentBootId, time.GetTimestamp(), time.GetUtcNow().UtcTicks);
 
-    /// <summary>Gets the time since the start. Only a reboot makes it depend on the wall clock.</summary>
+    /// <summary>Gets the elapsed time, falling back to the wall clock only after a reboot.</summary>
     public TimeSpan GetElapsed(TimeProvider time) => HasRebooted(time) ? GetWallTime(time) : time.GetElapsedTime(Timestamp);
 
     /// <summary>Gets whether unflushed writes may have been lost. Without a boot ID, the only sign is that the clocks disagree.</summary>

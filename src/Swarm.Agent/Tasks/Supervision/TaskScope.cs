@@ -38,7 +38,7 @@ internal sealed class TaskScope(Mailbox mailbox, Mailbox executorMailbox, Action
     /// <summary>Lets predicates depend on a token, until the registration is disposed.</summary>
     public CancellationTokenRegistration NotifyOn(CancellationToken token) => token.Register(() => mailbox.Post(Notify));
 
-    /// <summary>Waits until a condition holds, the limit passes or the scope stops.</summary>
+    /// <summary>Waits until a condition holds, the timeout elapses or the scope stops.</summary>
     /// <returns>Whether the condition holds now.</returns>
     public async Task<bool> UntilAsync(Func<bool> condition, TimeSpan? limit = null)
     {
@@ -84,7 +84,7 @@ internal sealed class TaskScope(Mailbox mailbox, Mailbox executorMailbox, Action
     /// <summary>Makes <see cref="StopAsync"/> wait for background work, and notifies when it completes. The work must not throw.</summary>
     public void Own(Task work) => mailbox.Observe(TrackAsync(work));
 
-    /// <summary>Ends all waits, cancels all calls, and waits for background work to finish.</summary>
+    /// <summary>Releases all waiters, cancels all calls and waits for background work to finish.</summary>
     public Task StopAsync(bool isRemoved)
     {
         _isRemoved |= isRemoved;
@@ -93,7 +93,7 @@ internal sealed class TaskScope(Mailbox mailbox, Mailbox executorMailbox, Action
         return WaitAsync(() => _running == 0, StopTimeout);
     }
 
-    /// <summary>Fails a client's operation if the scope has stopped or the client has gone.</summary>
+    /// <summary>Throws if the scope has stopped or the client has disconnected.</summary>
     public void ThrowIfClosed(CancellationToken closed)
     {
         if (_isRemoved)

@@ -13,8 +13,8 @@ using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>
-/// Provides what runs, sandboxes and tasks with a timeout need beyond the ordinary task life cycle, and persists its state along with the
-/// task's status. Runs only in the agent's mailbox.
+/// Extends the ordinary task lifecycle for runs, sandboxes and tasks with a timeout, persisting the extra state with the task's status.
+/// Runs only in the agent's mailbox.
 /// </summary>
 internal sealed class TaskSupervisor(
     TaskManagerMachine machine,
@@ -110,8 +110,8 @@ internal sealed class TaskSupervisor(
 
     /// <summary>Saves a status. Returns false if the agent stopped first.</summary>
     /// <remarks>
-    /// A run waits for just two writes: STARTING, so that it starts at most once, and its result. Any other state can be recovered from the
-    /// executor, and is written only if it lasts.
+    /// A run waits for just two writes: STARTING, so that it starts at most once, and its result. Other states can be recovered from the
+    /// executor, so short-lived ones are not written.
     /// </remarks>
     public async Task<bool> SaveAsync(StoredTask value)
     {
@@ -155,7 +155,7 @@ internal sealed class TaskSupervisor(
         await blobs.DeleteAsync(name: null);
     }
 
-    /// <summary>Reports the saved status, or postpones that while a run is starting.</summary>
+    /// <summary>Reports the saved status, deferring the report while a run is starting.</summary>
     public void Report(Action report)
     {
         if (Program.Output is null || machine.SavedStatus.State >= TaskState.Running)

@@ -9,21 +9,21 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Decides what to check. All methods are pure functions.</summary>
+/// <summary>Decides which network checks to run. Has no side effects.</summary>
 internal static class NetworkCheckPlan
 {
-    /// <summary>The maximum number of addresses to which each node sends packets.</summary>
+    /// <summary>The maximum number of addresses that each node probes.</summary>
     public const int MaxAddresses = 1000;
 
     /// <summary>The maximum number of connections to one published port.</summary>
     private const int MaxConnections = 5;
 
-    // Nothing listens on this port. But a task with a published port joins the network for published ports.
+    // Nothing listens on this port. Publishing it attaches the probe task to the ingress network.
     private const int UnusedPort = 9;
 
     /// <summary>Selects the networks to check.</summary>
-    /// <returns>The networks, without the network for published ports. Each check includes that network.</returns>
-    /// <exception cref="SwarmException">NotFound: no overlay network has one of the names.</exception>
+    /// <returns>The networks, excluding the ingress network, which is checked implicitly.</returns>
+    /// <exception cref="SwarmException">NotFound: a requested overlay network does not exist.</exception>
     public static IReadOnlyList<Network> SelectNetworks(NetworkSnapshot state, NetworkDoctorOptions options)
     {
         if (options.Networks.Count == 0)
@@ -48,12 +48,12 @@ internal static class NetworkCheckPlan
         ];
     }
 
-    /// <summary>Gets whether the nodes have something to check: a task needs at least one network.</summary>
+    /// <summary>Determines whether there is at least one network for the probe tasks to join.</summary>
     public static bool HasNetworks(NetworkSnapshot state, IReadOnlyList<Network> networks) =>
         networks.Count > 0 || state.Ingress is not null;
 
     /// <summary>Creates the checks for each node.</summary>
-    /// <returns>The checks: the node itself, names and ports of services, then addresses.</returns>
+    /// <returns>The checks, in order: node health, service names and ports, then addresses.</returns>
     public static IReadOnlyList<NetworkCheck> CreateChecks(NetworkSnapshot state, IReadOnlyList<Network> networks)
     {
         var checks = new List<NetworkCheck> { new(NetworkCheckKind.Node, "networks") };
@@ -68,7 +68,7 @@ internal static class NetworkCheckPlan
             }
         }
 
-        // On nodes without a task of the service, a local port accepts no connections.
+        // Skip local-only ports, which accept no connections on nodes where the service has no task.
         checks.AddRange(
             GetPorts(state)
                 .Where(static p => p.NodeId.Length > 0 && IsIngress(p.Port) && !IsLocal(p.Service, p.Port))
@@ -84,7 +84,7 @@ internal static class NetworkCheckPlan
         return checks;
     }
 
-    /// <summary>Creates the service that runs the checks: one task on each node that can check its networks.</summary>
+    /// <summary>Creates the global service that runs a probe task on each capable node.</summary>
     public static ServiceSpec CreateService(NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NetworkCheck> checks)
     {
         var work = new InProcessSpec { Name = RuntimeNames.NetworkCheck, Args = { checks.Select(static c => c.ToString()) } };
@@ -100,7 +100,7 @@ internal static class NetworkCheckPlan
         return (state.Ingress is null ? service : service.Publish(0, UnusedPort)).Build();
     }
 
-    /// <summary>Gets the published TCP ports of all services with a running task, for each node on which they must be open.</summary>
+    /// <summary>Gets the published TCP ports of running services, with one target per node where the port should be open.</summary>
     public static IReadOnlyList<PublishedPortTarget> GetPorts(NetworkSnapshot state)
     {
         var targets = new List<PublishedPortTarget>();
@@ -119,9 +119,7 @@ internal static class NetworkCheckPlan
         return targets;
     }
 
-    /// <summary>
-    /// Gets the published ports that cannot be checked, because only TCP has connections: for example <c>30053/udp of dns</c>.
-    /// </summary>
+    /// <summary>Gets the non-TCP published ports, which cannot be probed, in the form <c>30053/udp of dns</c>.</summary>
     public static IEnumerable<string> GetUncheckedPorts(NetworkSnapshot state) =>
         from service in state.Services.OrderBy(NameOf, StringComparer.Ordinal)
         where state.RunningTasksOf(service).Any()
@@ -139,14 +137,14 @@ internal static class NetworkCheckPlan
         return state.Services.Where(s => ids.Contains(s.Id)).OrderBy(NameOf, StringComparer.Ordinal);
     }
 
-    /// <summary>Gets whether the task of a check has ended, or waits for an address or another resource of the managers.</summary>
+    /// <summary>Determines whether a probe task has finished, or is stuck waiting for an address or other allocation.</summary>
     public static bool HasEnded(ClusterTask task) =>
         task.ObservedState().IsTerminal() || (task.ObservedState() == TaskState.New && TaskReasons.Of(task).Length > 0);
 
-    /// <summary>Gets the name of a service in one network, for example <c>web.front</c>.</summary>
+    /// <summary>Gets a service's network-qualified DNS name, such as <c>web.front</c>.</summary>
     public static string NameIn(Service service, Network network) => $"{NameOf(service)}.{network.Spec?.Annotations?.Name}";
 
-    /// <summary>Gets the virtual addresses of a service in a network, with each known TCP port of its tasks.</summary>
+    /// <summary>Gets every combination of a service's virtual IPs on a network and its known TCP target ports.</summary>
     public static IEnumerable<IPEndPoint> GetEndPoints(Service service, Network network) =>
         from virtualAddress in service.Endpoint?.VirtualIps ?? []
         where virtualAddress.NetworkId == network.Id
@@ -156,7 +154,7 @@ internal static class NetworkCheckPlan
         where port.Protocol == PortConfig.Types.Protocol.Tcp
         select new IPEndPoint(address!, (int)port.TargetPort);
 
-    /// <summary>Gets the ids of the selected networks and of the network for published ports.</summary>
+    /// <summary>Gets the IDs of the selected networks and the ingress network.</summary>
     public static IReadOnlySet<string> IdsOf(NetworkSnapshot state, IReadOnlyList<Network> networks) =>
         networks.Select(static n => n.Id).Append(state.Ingress?.Id ?? "").ToHashSet(StringComparer.Ordinal);
 
@@ -199,7 +197,7 @@ internal static class NetworkCheckPlan
             );
     }
 
-    // If the service sets no port, the node selects it and reports it.
+    // If the service does not specify a port, the node picks one and reports it.
     private static uint FindHostPort(ClusterTask task, PortConfig port) =>
         port.PublishedPort > 0
             ? port.PublishedPort

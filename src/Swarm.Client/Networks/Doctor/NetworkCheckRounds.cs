@@ -6,13 +6,13 @@ namespace Swarm.Client;
 
 /// <summary>A network that nodes could not join for a check.</summary>
 /// <param name="Reason">
-/// The reason of the managers, for example <c>network front has no free address. Remove tasks from this network</c>.
+/// The reason reported by the managers, such as <c>network front has no free address. Remove tasks from this network</c>.
 /// </param>
 internal sealed record SkippedNetwork(Network Network, string Reason);
 
 /// <summary>The results of a check.</summary>
-/// <param name="Networks">The checked networks, without the network for published ports.</param>
-/// <param name="Nodes">The results of the nodes.</param>
+/// <param name="Networks">The networks that were checked, excluding the ingress network.</param>
+/// <param name="Nodes">The per-node results.</param>
 /// <param name="Skipped">The networks that were not checked.</param>
 internal sealed record NetworkCheckOutcome(
     IReadOnlyList<Network> Networks,
@@ -21,15 +21,15 @@ internal sealed record NetworkCheckOutcome(
 );
 
 /// <summary>
-/// Repeats the checks if nodes cannot join a network. The task of a check joins all networks, so one network without a free address
-/// prevents the check of all others. The next round omits this network.
+/// Reruns the checks without any network that nodes cannot join. A probe task joins all networks, so one that has run out of addresses
+/// would otherwise block checking the rest.
 /// </summary>
 internal static class NetworkCheckRounds
 {
     /// <summary>Runs the checks until all nodes can join the remaining networks.</summary>
-    /// <param name="state">The state of the cluster.</param>
+    /// <param name="state">The cluster state.</param>
     /// <param name="networks">The selected networks.</param>
-    /// <param name="check">Runs the checks once, with the state and the networks of the round.</param>
+    /// <param name="check">Runs one round of checks on the given state and networks.</param>
     /// <returns>The results of the last round.</returns>
     public static async Task<NetworkCheckOutcome> RunAsync(
         NetworkSnapshot state,
@@ -74,21 +74,20 @@ internal static class NetworkCheckRounds
 /// <param name="Error">Why the node did not complete its checks. Empty if it did.</param>
 internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<NetworkCheckResult> Results)
 {
-    /// <summary>Gets the name of the node that people use.</summary>
+    /// <summary>Gets the node's display name.</summary>
     public string Name => NameText.Of(Node);
 
     /// <summary>
-    /// Gets whether the task of the check could not start, because the managers miss something for it. Then nobody can correct this on the
-    /// node.
+    /// Gets whether the probe task is stuck waiting for the managers to allocate a resource, which cannot be fixed on the node.
     /// </summary>
     public bool IsWaiting { get; init; }
 
-    /// <summary>Gets the network for which the task of the check waits, with its problem. Null if it waits for none.</summary>
+    /// <summary>Gets the network that is blocking the probe task and the reason, or null if there is none.</summary>
     public (string NetworkId, string Problem)? Missing { get; init; }
 
     /// <summary>
-    /// Gets whether the node reports that it cannot encrypt traffic, for example without ESP in its kernel. Its tasks then do not reach
-    /// other nodes in encrypted networks.
+    /// Gets whether the node reports that it cannot encrypt traffic, for example because its kernel lacks ESP support. If so, its tasks
+    /// cannot reach other nodes over encrypted networks.
     /// </summary>
     public bool CannotEncrypt => Of(NetworkCheckKind.Node).Any(static r => r.Value == NetworkCheckResult.CannotEncrypt);
 

@@ -8,18 +8,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Finds the problems in the results of all checks, and who can solve them. A pure function.</summary>
+/// <summary>Diagnoses problems from the check results and identifies who can fix them. Has no side effects.</summary>
 internal static class NetworkDiagnosis
 {
     private const string Operator = "an operator of the cluster";
 
     /// <summary>Creates the report.</summary>
-    /// <param name="state">The state of the cluster at the start of the check.</param>
-    /// <param name="networks">The checked networks, without the network for published ports.</param>
-    /// <param name="nodes">The results of the nodes.</param>
-    /// <param name="ports">The results of connections from this machine to published ports.</param>
-    /// <param name="skipped">The networks that nodes could not join for the check. Default: none.</param>
-    /// <returns>The report. Problems that can cause others are first.</returns>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="networks">The networks that were checked, excluding the ingress network.</param>
+    /// <param name="nodes">The per-node results.</param>
+    /// <param name="ports">The results of probing published ports from this machine.</param>
+    /// <param name="skipped">The networks that the probe tasks could not join, if any.</param>
+    /// <returns>The report, with likely root causes listed first.</returns>
     public static NetworkReport Create(
         NetworkSnapshot state,
         IReadOnlyList<Network> networks,
@@ -58,10 +58,10 @@ internal static class NetworkDiagnosis
         int Count(NetworkCheckKind kind) => nodes.SelectMany(n => n.Of(kind)).Select(static r => r.Check.Target).Distinct().Count();
     }
 
-    /// <summary>Gets the person who is responsible for a node.</summary>
+    /// <summary>Describes who is responsible for a node.</summary>
     internal static string AdministratorOf(string node) => $"the administrator of {node}";
 
-    // The first sentence of the reason says what happened. The second sentence says what to do.
+    // The reason's first sentence describes the problem, and the rest suggests a fix.
     private static NetworkProblem Describe(SkippedNetwork skipped)
     {
         string[] sentences = skipped.Reason.Split(". ", 2);
@@ -71,8 +71,8 @@ internal static class NetworkDiagnosis
         return new NetworkProblem($"{sentences[0]}, so it was not checked", Operator, advice);
     }
 
-    // A task stays NEW until managers have assigned its addresses and ports. The reason is for example that no address is free. The tasks
-    // of a removed service do not start any longer.
+    // A task stays NEW until its addresses and ports are allocated, which can fail if none are free. Tasks of removed services will never
+    // start, so ignore them.
     private static IEnumerable<NetworkProblem> FindWaitingTasks(NetworkSnapshot state) =>
         from task in state.Tasks
         where task.DesiredState <= TaskState.Complete && task.ObservedState() == TaskState.New && TaskReasons.Of(task).Length > 0
@@ -118,7 +118,7 @@ internal static class NetworkDiagnosis
             Service[] services = [.. NetworkCheckPlan.GetServices(state, network)];
             foreach (Service service in services)
             {
-                // Other services can use the same name as an alias. The name then has the addresses of all of them.
+                // If other services use this name as an alias, it resolves to their addresses too.
                 expected[NetworkCheckPlan.NameIn(service, network)] =
                 [
                     .. services
@@ -182,7 +182,7 @@ internal static class NetworkDiagnosis
             .ToLookup(static f => f.Result.Check.Target, static f => f.Name);
         int tested = nodes.Count(static n => n.Of(NetworkCheckKind.Connection).Any());
 
-        // Without encryption, connections to tasks on other nodes fail. The nodes report the reason.
+        // If a node cannot encrypt, cross-node connections on encrypted networks are bound to fail, and the node already reports why.
         bool canEncrypt = !nodes.Any(static n => n.CannotEncrypt);
         foreach (Network network in networks.Where(n => canEncrypt || n.GetOption(NetworkObjects.EncryptedOption) is null))
         {
@@ -213,15 +213,15 @@ internal static class NetworkDiagnosis
         }
     }
 
-    /// <summary>Gets the person who is responsible for a service.</summary>
+    /// <summary>Describes who is responsible for a service.</summary>
     internal static string OwnerOf(Service service) => $"the owner of the service {NetworkCheckPlan.NameOf(service)}";
 
-    /// <summary>Gets the advice for a service whose program does not accept connections.</summary>
+    /// <summary>Gets advice for a service that is not accepting connections.</summary>
     internal static string ListenAdvice(Service service, int port) =>
         $"check that its program listens on port {port} on all addresses, not only on 127.0.0.1. "
         + $"'swarmctl service logs {NetworkCheckPlan.NameOf(service)}' shows its output";
 
-    // The first sentence says why the node cannot take part in networks.
+    // The label's first sentence explains why the node cannot join networks.
     private static string GetMissingPart(Node node) =>
         node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? problem) == true
             ? problem.Split(". ")[0].TrimEnd('.')
@@ -242,7 +242,7 @@ internal static class NetworkDiagnosis
             where names.Key.Length > 0
             select $"the addresses of clients are translated for {NameText.List([.. names])}, because {names.Key}";
 
-        // The clients are not known, but they are often in the same range as the nodes.
+        // Client addresses are unknown, but they are often in the same subnet as the nodes.
         IEnumerable<string> ofRanges =
             from range in state.RunningTasks.Where(ClientAddresses.IsInIngress).SelectMany(ClientAddresses.GetOtherRanges).Distinct()
             let node = state.ReadyNodes.FirstOrDefault(n =>

@@ -10,22 +10,22 @@ using Swarm.Scheduler;
 namespace Swarm.Client;
 
 /// <summary>
-/// Checks the networks of a cluster from end to end. It starts a task on each node for a short time. These tasks look up all names, and
-/// send small and large packets to all other tasks. This program connects to all published ports. Thread-safe.
+/// Tests a cluster's networks end to end. A short-lived probe task on each node resolves service names and sends small and large packets to
+/// other tasks, and this process connects to the published ports. Thread-safe.
 /// </summary>
-/// <param name="client">A client that can create services.</param>
-/// <param name="time">The clock. Default: the system clock.</param>
+/// <param name="client">A client with permission to create services.</param>
+/// <param name="time">The time provider. Defaults to the system clock.</param>
 public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
 {
-    /// <summary>The name of the service that exists during a check.</summary>
+    /// <summary>The name of the temporary probe service.</summary>
     internal const string ServiceName = "network-doctor";
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
-    /// <summary>Checks all networks. This takes some seconds, and longer if there are problems.</summary>
-    /// <param name="options">The options. Default: all default values.</param>
-    /// <param name="cancellationToken">Cancels the check. The service of the check is removed.</param>
-    /// <returns>The problems and who can solve them.</returns>
+    /// <summary>Checks the cluster's networks. This takes a few seconds, or longer if there are problems.</summary>
+    /// <param name="options">The options, or null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the check and removes the probe service.</param>
+    /// <returns>A report of the problems found and who can fix them.</returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: another check is in progress. NotFound: a selected network does not exist. Other codes: a call failed.
     /// </exception>
@@ -40,7 +40,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             (current, networks) => RunChecksAsync(current, networks, options.Timeout, cancellationToken)
         );
 
-        // Tasks that ended meanwhile did not respond. The new state does not contain them, so they are no problem.
+        // Refresh the state so that tasks that stopped during the check are not reported as unreachable.
         state = await ReadStateAsync(cancellationToken);
         state = outcome.Skipped.Aggregate(state, static (all, skipped) => all.Without(skipped.Network));
         IReadOnlyList<PublishedPortResult> ports = await PublishedPortProbe.TestAsync(
@@ -52,8 +52,8 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
     }
 
     /// <summary>
-    /// Replaces the tasks that have lost their connection to their networks. Nodes repair other damage themselves. For all other problems,
-    /// the report names the person who can solve them.
+    /// Replaces tasks that have lost network connectivity. Other problems are either repaired automatically by the nodes or need action
+    /// from the owner named in the report.
     /// </summary>
     /// <param name="report">The result of a check.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -67,13 +67,13 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         {
             try
             {
-                // The service creates another task at once, with new addresses.
+                // The service immediately creates a replacement with new addresses.
                 await client.Tasks.RemoveAsync(id, cancellationToken);
                 replaced++;
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
             {
-                // The task has ended meanwhile.
+                // The task is already gone.
             }
         }
 
@@ -149,8 +149,8 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         }
     }
 
-    // Waits until the task of each node has ended, or cannot start because a network has no free address.
-    // After the timeout, returns the tasks as they are.
+    // Waits until every node's probe task has finished or is blocked on address allocation. On timeout, returns the tasks in their current
+    // state.
     private async Task<Dictionary<string, ClusterTask>> WaitForTasksAsync(
         string service,
         Node[] nodes,

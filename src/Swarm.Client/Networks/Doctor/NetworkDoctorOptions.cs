@@ -5,19 +5,19 @@ namespace Swarm.Client;
 public sealed class NetworkDoctorOptions
 {
     /// <summary>Gets the names of the networks to check.</summary>
-    /// <value>Default: empty, which means all networks that a running task uses, up to <see cref="MaxNetworks"/>.</value>
+    /// <value>The default is empty, which checks all networks used by running tasks, up to <see cref="MaxNetworks"/>.</value>
     public IList<string> Networks { get; } = [];
 
-    /// <summary>Gets or sets the maximum number of networks in one check. The task of the check joins all of them on each node.</summary>
-    /// <value>Default: 32. Range: 1 to 256.</value>
+    /// <summary>Gets or sets the maximum number of networks to check. Each node's probe task joins all of them.</summary>
+    /// <value>From 1 to 256. The default is 32.</value>
     public int MaxNetworks { get; set; } = 32;
 
     /// <summary>Gets or sets how long the check waits for the nodes.</summary>
-    /// <value>Default: 2 minutes. Must be greater than 0.</value>
+    /// <value>The default is 2 minutes. Must be greater than zero.</value>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromMinutes(2);
 
     /// <summary>Validates the options.</summary>
-    /// <exception cref="ArgumentException">A value is out of range. The message contains its name.</exception>
+    /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
     internal void Validate()
     {
         if (MaxNetworks is < 1 or > 256)

@@ -1,20 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>The result of a check of all networks. Immutable and thread-safe.</summary>
-/// <param name="Problems">The problems. Empty if everything works.</param>
-/// <param name="Notes">What was not checked, and why. Each text is one sentence without a full stop.</param>
+/// <summary>The result of a network check. Immutable and thread-safe.</summary>
+/// <param name="Problems">The problems found, if any.</param>
+/// <param name="Notes">What was not checked, and why. Notes have no trailing period.</param>
 public sealed record NetworkReport(IReadOnlyList<NetworkProblem> Problems, IReadOnlyList<string> Notes)
 {
-    /// <summary>The number of nodes that checked their networks.</summary>
+    /// <summary>Gets the number of nodes that completed their checks.</summary>
     public int Nodes { get; init; }
 
-    /// <summary>The number of names that these nodes looked up.</summary>
+    /// <summary>Gets the number of DNS names looked up.</summary>
     public int Names { get; init; }
 
-    /// <summary>The number of addresses of tasks and nodes to which these nodes sent packets.</summary>
+    /// <summary>Gets the number of task and node addresses probed.</summary>
     public int Addresses { get; init; }
 
-    /// <summary>The number of published ports that were checked. A port that is open on several nodes counts once.</summary>
+    /// <summary>Gets the number of published ports checked. A port that is open on several nodes counts once.</summary>
     public int Ports { get; init; }
 }

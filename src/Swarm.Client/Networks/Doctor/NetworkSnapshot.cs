@@ -7,17 +7,17 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>The owner of an address in a network: a task, or the balancer of a node.</summary>
-/// <param name="Task">The task. Null for a balancer.</param>
+/// <summary>The owner of a network address: a task or a node's load balancer.</summary>
+/// <param name="Task">The task, or null for a load balancer.</param>
 /// <param name="IsEncrypted">Whether the network encrypts traffic between nodes.</param>
 internal sealed record AddressOwner(Node Node, ClusterTask? Task, bool IsEncrypted = false);
 
-/// <summary>The state of a cluster at the start of a check, as far as networks need it. Immutable and thread-safe.</summary>
+/// <summary>A snapshot of the cluster state needed for a network check. Immutable and thread-safe.</summary>
 /// <param name="Nodes">All nodes.</param>
 /// <param name="Networks">All networks.</param>
 /// <param name="Services">All services.</param>
 /// <param name="Tasks">All tasks.</param>
-/// <param name="TunnelPort">The UDP port of the tunnels between nodes.</param>
+/// <param name="TunnelPort">The UDP port used for tunnels between nodes.</param>
 internal sealed record NetworkSnapshot(
     IReadOnlyList<Node> Nodes,
     IReadOnlyList<Network> Networks,
@@ -26,36 +26,32 @@ internal sealed record NetworkSnapshot(
     uint TunnelPort = DataPath.DefaultPort
 )
 {
-    /// <summary>Gets the nodes that work, ordered by name.</summary>
+    /// <summary>Gets the ready nodes, ordered by name.</summary>
     public IEnumerable<Node> ReadyNodes =>
         Nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Ready).OrderBy(NameText.Of, StringComparer.Ordinal);
 
-    /// <summary>Gets the nodes that can check their networks.</summary>
+    /// <summary>Gets the nodes that can run a probe task.</summary>
     public IEnumerable<Node> CheckingNodes =>
         ReadyNodes.Where(static n =>
             (n.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active && CanCheck(n)
         );
 
-    /// <summary>Gets the network for published ports. Null if no running task is in it.</summary>
+    /// <summary>Gets the ingress network, or null if no running task is attached to it.</summary>
     public Network? Ingress =>
         Networks.FirstOrDefault(n => n.IsIngress() && RunningTasks.Any(t => t.Networks.Any(a => a.Network?.Id == n.Id)));
 
-    /// <summary>Gets the tasks that run and should run.</summary>
+    /// <summary>Gets the tasks whose desired and observed states are both Running.</summary>
     public IEnumerable<ClusterTask> RunningTasks =>
         Tasks.Where(static t => t.DesiredState == TaskState.Running && t.ObservedState() == TaskState.Running);
 
-    /// <summary>
-    /// Gets the networks that running tasks on working nodes use, without the network for published ports. They are ordered by name.
-    /// </summary>
+    /// <summary>Gets the networks used by running tasks on ready nodes, ordered by name. Excludes the ingress network.</summary>
     public IReadOnlyList<Network> UsedNetworks => FindNetworks(_ => true);
 
-    /// <summary>
-    /// Gets the networks that the checking nodes cannot join, because their tasks run on Docker Engines in swarm mode.
-    /// </summary>
+    /// <summary>Gets the networks that probe tasks cannot join because they are in use on Docker Engines in swarm mode.</summary>
     public IReadOnlyList<Network> NetworksOfEngines =>
         CheckingNodes.All(DockerWorkers.HasGossip) ? [] : FindNetworks(DockerWorkers.IsDockerEngine);
 
-    /// <summary>Gets whether a node can join networks, and has the executor that checks them.</summary>
+    /// <summary>Determines whether a node has the overlay driver and the network check executor.</summary>
     public static bool CanCheck(Node node) =>
         node.HasNetworkDriver(NetworkObjects.Overlay)
         && node.Description.Engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.NetworkCheck });
@@ -69,19 +65,19 @@ internal sealed record NetworkSnapshot(
         || DockerWorkers.HasGossip(one)
         || DockerWorkers.HasGossip(other);
 
-    /// <summary>Creates the same state without a network.</summary>
+    /// <summary>Returns a copy of the snapshot without the given network.</summary>
     public NetworkSnapshot Without(Network network) => this with { Networks = [.. Networks.Where(n => n.Id != network.Id)] };
 
     public IEnumerable<ClusterTask> RunningTasksOf(Service service) => RunningTasks.Where(t => t.ServiceId == service.Id);
 
-    /// <summary>Gets the addresses that must respond in some networks: those of running tasks, and those of working nodes.</summary>
-    /// <returns>The owners by address, ordered by the text of the address.</returns>
+    /// <summary>Gets the addresses expected to respond on the given networks: those of running tasks and ready nodes.</summary>
+    /// <returns>The owners, keyed and sorted by address string.</returns>
     public SortedDictionary<string, AddressOwner> GetAddresses(IReadOnlySet<string> networks)
     {
         var owners = new SortedDictionary<string, AddressOwner>(StringComparer.Ordinal);
         Dictionary<string, Node> ready = ReadyNodes.ToDictionary(static n => n.Id);
 
-        // Managers also give an address to a node that cannot take part in networks, for example to a second node on the same machine.
+        // Managers allocate addresses even to nodes that cannot join networks, such as a second node on the same machine, so skip those.
         foreach (Node node in ready.Values.Where(static n => n.HasNetworkDriver(NetworkObjects.Overlay)))
         {
             Add(node.Attachments, new AddressOwner(node, null));
@@ -107,8 +103,8 @@ internal sealed record NetworkSnapshot(
         }
     }
 
-    /// <summary>Gets the addresses that the name of a service must have in a network.</summary>
-    /// <returns>The virtual addresses, or the addresses of all its tasks if it has no virtual address.</returns>
+    /// <summary>Gets the addresses that a service's name should resolve to on a network.</summary>
+    /// <returns>The service's virtual IPs, or its task addresses if it has none.</returns>
     public IReadOnlyList<IPAddress> GetAddressesOf(Service service, string network)
     {
         IPAddress[] own = Parse((service.Endpoint?.VirtualIps ?? []).Where(v => v.NetworkId == network).Select(static v => v.Addr));

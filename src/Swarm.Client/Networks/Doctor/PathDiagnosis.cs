@@ -6,17 +6,17 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Finds out between which nodes packets are lost, and which tasks have lost their connection. A pure function.</summary>
+/// <summary>Diagnoses packet loss between nodes and identifies disconnected tasks. Has no side effects.</summary>
 internal static class PathDiagnosis
 {
-    // The option of a network sets the size of packets between nodes. Packets of tasks are smaller, but never limited to less than this.
+    // A network's MTU option applies between nodes. The task MTU is lower by the tunnel overhead, but never below MinTaskMtu.
     private const int TunnelHeaders = 50;
     private const int MinTaskMtu = 576;
 
     /// <summary>Finds the problems.</summary>
-    /// <param name="state">The state of the cluster at the start of the check.</param>
-    /// <param name="networks">The checked networks, without the network for published ports.</param>
-    /// <param name="nodes">The results of the nodes.</param>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="networks">The networks that were checked, excluding the ingress network.</param>
+    /// <param name="nodes">The per-node results.</param>
     /// <returns>The problems. Each pair of nodes has at most one problem.</returns>
     public static IReadOnlyList<NetworkProblem> Find(
         NetworkSnapshot state,
@@ -26,7 +26,7 @@ internal static class PathDiagnosis
     {
         IReadOnlyDictionary<string, AddressOwner> owners = state.GetAddresses(NetworkCheckPlan.IdsOf(state, networks));
 
-        // A node that cannot encrypt reports the reason itself. Packets that are lost because of it are no other problem.
+        // A node that cannot encrypt already reports why, so do not report the resulting packet loss separately.
         HashSet<string> withoutEncryption = [.. nodes.Where(static n => n.CannotEncrypt).Select(static n => n.Node.Id)];
         Sent[] all = (
             from node in nodes
@@ -103,7 +103,7 @@ internal static class PathDiagnosis
 
     private static IEnumerable<NetworkProblem> FindBrokenTasks(Sent[] all, HashSet<(string From, string To)> lost)
     {
-        // If a node reaches nothing on the node of the task, this says nothing about the task.
+        // If the sender cannot reach anything on the task's node, the loss says nothing about the task itself.
         IEnumerable<IGrouping<string, Sent>> sentByTarget = all.Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
             .GroupBy(static s => s.Result.Check.Target);
         foreach (IGrouping<string, Sent> sent in sentByTarget)
@@ -130,7 +130,7 @@ internal static class PathDiagnosis
         }
     }
 
-    // The cluster cannot replace the container of a user.
+    // The cluster cannot replace a user-attached container.
     private static NetworkProblem DescribeBroken(ClusterTask receiver, string task, string node)
     {
         string description = $"the {task} on {node} has lost its connection to its networks";
@@ -168,7 +168,7 @@ internal static class PathDiagnosis
                 + (size < MinTaskMtu ? "" : $", or create the networks again with --opt {NetworkObjects.MtuOption}={size + TunnelHeaders}")
         );
 
-    // Each pair of different nodes once, ordered by name.
+    // Returns each unordered pair of distinct nodes, sorted by name.
     private static IEnumerable<(Node One, Node Other)> Pairs(Sent[] all) =>
         all.Where(static s => s.From.Id != s.To.Id)
             .Select(static s =>
@@ -178,7 +178,7 @@ internal static class PathDiagnosis
             .OrderBy(static p => NameText.Of(p.One), StringComparer.Ordinal)
             .ThenBy(static p => NameText.Of(p.Other), StringComparer.Ordinal);
 
-    /// <summary>The packets from one node to one address.</summary>
+    /// <summary>The result of probing one address from one node.</summary>
     private sealed record Sent(Node From, Node To, ClusterTask? Task, NetworkCheckResult Result, bool IsEncrypted)
     {
         public bool IsLost => Result.Value.Length == 0;

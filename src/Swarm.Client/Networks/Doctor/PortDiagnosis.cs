@@ -6,14 +6,14 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
-/// <summary>Finds out why published ports do not respond. A pure function.</summary>
+/// <summary>Diagnoses unresponsive published ports. Has no side effects.</summary>
 internal static class PortDiagnosis
 {
     /// <summary>Finds the problems.</summary>
-    /// <param name="nodes">The results of the nodes. Each node connected to its own ports.</param>
-    /// <param name="ports">The results of connections from this machine.</param>
-    /// <param name="all">All nodes of the cluster.</param>
-    /// <returns>The problems. Each port of a service has at most one problem for each reason.</returns>
+    /// <param name="nodes">The per-node results, from each node probing its own ports.</param>
+    /// <param name="ports">The results of probing from this machine.</param>
+    /// <param name="all">All nodes in the cluster.</param>
+    /// <returns>The problems, at most one per service port and cause.</returns>
     public static IEnumerable<NetworkProblem> Find(
         IReadOnlyList<NodeCheckResults> nodes,
         IReadOnlyList<PublishedPortResult> ports,
@@ -75,7 +75,7 @@ internal static class PortDiagnosis
 
     private static string Number(PublishedPortTarget target) => target.EndPoint.Port.ToString(CultureInfo.InvariantCulture);
 
-    // A node that did not check its own port can still be open. Then only the connection from this machine counts.
+    // Also false if the node did not probe its own port, in which case only this machine's result counts.
     private static bool IsOpenInside(IReadOnlyList<NodeCheckResults> nodes, PublishedPortTarget target) =>
         nodes
             .Where(n => n.Node.Id == target.NodeId)

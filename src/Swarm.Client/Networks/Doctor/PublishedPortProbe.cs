@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Client;
 
-/// <summary>Connects to published ports, as clients outside of the cluster do.</summary>
+/// <summary>Connects to published ports as an external client would.</summary>
 internal static class PublishedPortProbe
 {
     private const int MaxConcurrent = 50;
@@ -23,7 +23,7 @@ internal static class PublishedPortProbe
         var results = new List<PublishedPortResult>(targets.Count);
         foreach (PublishedPortTarget[] some in targets.Chunk(MaxConcurrent))
         {
-            // All connections start now. Then the results are collected.
+            // Start all connections before awaiting any of them.
             Task<string>[][] started =
             [
                 .. some.Select(target =>
@@ -45,9 +45,9 @@ internal static class PublishedPortProbe
         return results;
     }
 
-    /// <summary>Joins the errors of several connections to the same port.</summary>
-    /// <param name="errors">The error of each connection. Empty for a connection that succeeded.</param>
-    /// <returns>The error. Empty if all connections succeeded.</returns>
+    /// <summary>Summarizes the errors from several connections to the same port.</summary>
+    /// <param name="errors">Each connection's error, or an empty string for a success.</param>
+    /// <returns>The summary, or an empty string if all connections succeeded.</returns>
     internal static string Summarize(IReadOnlyCollection<string> errors)
     {
         string[] failed = [.. errors.Where(static e => e.Length > 0)];
@@ -86,10 +86,10 @@ internal static class PublishedPortProbe
 }
 
 /// <summary>A published TCP port on one node.</summary>
-/// <param name="NodeId">The id of the node. Empty if the port is published on a separate address.</param>
-/// <param name="Place">The name of the node, or the separate address.</param>
+/// <param name="NodeId">The node ID, or an empty string if the port is bound to a specific host address.</param>
+/// <param name="Place">The node name or host address.</param>
 /// <param name="EndPoint">The address and port to which clients connect.</param>
-/// <param name="Connections">The number of connections to test. The balancer distributes them over the tasks.</param>
+/// <param name="Connections">The number of test connections, which the load balancer spreads across the tasks.</param>
 internal sealed record PublishedPortTarget(
     string NodeId,
     string Place,
@@ -99,6 +99,6 @@ internal sealed record PublishedPortTarget(
     int Connections
 );
 
-/// <summary>The result of connections to a published port.</summary>
+/// <summary>The result of probing a published port.</summary>
 /// <param name="Error">Why connections failed. Empty if all succeeded.</param>
 internal sealed record PublishedPortResult(PublishedPortTarget Target, string Error);

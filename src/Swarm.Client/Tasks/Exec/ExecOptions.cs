@@ -6,17 +6,15 @@ namespace Swarm.Client;
 /// <summary>Options for <see cref="TaskOperations.ExecAsync"/>.</summary>
 public sealed class ExecOptions
 {
-    /// <summary>
-    /// The size of the terminal. Default: null, which starts the program without a terminal. Then its error output is separate.
-    /// </summary>
+    /// <summary>Gets or sets the terminal size. Default: null, which allocates no terminal and keeps standard error separate.</summary>
     public TerminalSize? Terminal { get; set; }
 
-    /// <summary>Environment variables as NAME=VALUE. They replace the variables of the task. Default: none.</summary>
+    /// <summary>Gets or sets environment variables, as NAME=VALUE, that override the task's. Default: none.</summary>
     public IReadOnlyList<string> Environment { get; set; } = [];
 
-    /// <summary>The working directory. Default: empty, which uses the working directory of the task.</summary>
+    /// <summary>Gets or sets the working directory. Default: empty, which uses the task's.</summary>
     public string Directory { get; set; } = "";
 
-    /// <summary>The user: a name or uid, with an optional <c>:group</c>. Default: empty, which uses the user of the task.</summary>
+    /// <summary>Gets or sets the user name or uid, with an optional <c>:group</c>. Default: empty, which uses the task's user.</summary>
     public string User { get; set; } = "";
 }

@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Client;
 
-/// <summary>Some bytes of the output of a <see cref="TaskExec"/>.</summary>
-/// <param name="Stream">The output stream. A program with a terminal has only the standard output.</param>
+/// <summary>A chunk of output from a <see cref="TaskExec"/>.</summary>
+/// <param name="Stream">The source stream. With a terminal, everything arrives on standard output.</param>
 /// <param name="Data">The bytes.</param>
 public readonly record struct ExecOutput(LogStream Stream, ReadOnlyMemory<byte> Data);

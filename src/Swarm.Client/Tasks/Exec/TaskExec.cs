@@ -9,8 +9,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Client;
 
 /// <summary>
-/// A program that was started in a task with <see cref="TaskOperations.ExecAsync"/>. Disposing it ends the program. Thread-safe, but only one
-/// caller can read the output.
+/// A process started in a task by <see cref="TaskOperations.ExecAsync"/>. Disposing it terminates the process. Thread-safe, but the output
+/// supports only one reader.
 /// </summary>
 public class TaskExec : IAsyncDisposable
 {
@@ -18,27 +18,27 @@ public class TaskExec : IAsyncDisposable
 
     private TaskExec(TaskChannel channel) => Channel = channel;
 
-    /// <summary>Creates an object for unit tests. Override each member that the test uses: the others do not work.</summary>
+    /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected TaskExec() { }
 
     /// <summary>
-    /// Gets the exit code. If a signal ended the program, this is 128 plus the number of the signal. Null until
-    /// <see cref="ReadOutputAsync"/> has ended.
+    /// Gets the exit code, or null until <see cref="ReadOutputAsync"/> completes. A process killed by a signal reports 128 plus the signal
+    /// number.
     /// </summary>
     public virtual int? ExitCode { get; private set; }
 
     private TaskChannel Channel => field ?? throw TestDoubles.NotOverridden();
 
-    /// <summary>Writes to the standard input or to the terminal.</summary>
-    /// <param name="data">The bytes. They can have any length.</param>
+    /// <summary>Writes to standard input or the terminal.</summary>
+    /// <param name="data">The bytes to write. There is no length limit.</param>
     /// <param name="cancellationToken">Cancels the call. Some of the bytes may already have been sent.</param>
-    /// <returns>Completes when the bytes are sent. Also completes if the program has ended in the meantime.</returns>
+    /// <returns>A task that completes when the bytes are sent. It does not fail if the process has already exited.</returns>
     public virtual Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
         IgnoreFailureAsync(Channel.SendDataAsync(data, cancellationToken));
 
-    /// <summary>Ends the standard input. The program continues, and its output can still be read.</summary>
+    /// <summary>Closes standard input. The process keeps running, and its output can still be read.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the request is sent.</returns>
+    /// <returns>A task that completes when the request is sent.</returns>
     public virtual Task CloseInputAsync(CancellationToken cancellationToken = default)
     {
         if (_inputEnded)
@@ -50,21 +50,21 @@ public class TaskExec : IAsyncDisposable
         return IgnoreFailureAsync(Channel.SendAsync(new TaskFrame { End = true }, cancellationToken));
     }
 
-    /// <summary>Changes the size of the terminal. Does nothing if the program has no terminal.</summary>
+    /// <summary>Resizes the terminal, if the process has one.</summary>
     /// <param name="size">The new size.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Completes when the request is sent.</returns>
+    /// <returns>A task that completes when the request is sent.</returns>
     public virtual Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(size);
         return IgnoreFailureAsync(Channel.SendAsync(new TaskFrame { TerminalSize = size.Clone() }, cancellationToken));
     }
 
-    /// <summary>Reads the output until the program has ended. Then <see cref="ExitCode"/> is set. Call this method once.</summary>
-    /// <param name="cancellationToken">Stops reading, and ends the program.</param>
-    /// <returns>The output, in the order of its arrival.</returns>
+    /// <summary>Reads output until the process exits, then sets <see cref="ExitCode"/>. Call this method only once.</summary>
+    /// <param name="cancellationToken">Stops reading and terminates the process.</param>
+    /// <returns>The output, in the order it arrives.</returns>
     /// <exception cref="SwarmException">
-    /// The connection to the node was lost, or the task was removed. The program is stopped.
+    /// The connection to the node was lost or the task was removed. Either one terminates the process.
     /// </exception>
     public virtual async IAsyncEnumerable<ExecOutput> ReadOutputAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default
@@ -91,8 +91,8 @@ public class TaskExec : IAsyncDisposable
         throw new SwarmException(SwarmErrorCode.Unavailable, "the connection to the program ended. The program was stopped");
     }
 
-    /// <summary>Ends the program if it still runs, and closes the connection.</summary>
-    /// <returns>Completes immediately. The node can need some seconds to end the program.</returns>
+    /// <summary>Terminates the process if it is still running, and closes the connection.</summary>
+    /// <returns>A task that completes immediately. The node may take a few seconds to terminate the process.</returns>
     public virtual ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
@@ -114,7 +114,7 @@ public class TaskExec : IAsyncDisposable
         }
         catch (SwarmException)
         {
-            // Whoever reads the output receives the reason.
+            // The failure surfaces when the output is read.
         }
     }
 

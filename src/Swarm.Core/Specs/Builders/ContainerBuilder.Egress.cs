@@ -14,7 +14,9 @@ public sealed partial class ContainerBuilder
     /// </remarks>
     public ContainerBuilder AllowInternet() => AddEgress([EgressPolicy.InternetText]);
 
-    /// <summary>Limits outbound traffic to specific addresses. Calls add up, and combine with <see cref="AllowInternet"/>.</summary>
+    /// <summary>
+    /// Limits outbound traffic to specific addresses. Calls are cumulative and can be combined with <see cref="AllowInternet"/>.
+    /// </summary>
     /// <param name="ranges">IPv4 or IPv6 addresses or CIDR ranges, up to 256 in total. They can be private.</param>
     /// <returns>This builder.</returns>
     /// <remarks>Without internet access, names resolve only if you set a server with <see cref="Dns"/> and list it here.</remarks>

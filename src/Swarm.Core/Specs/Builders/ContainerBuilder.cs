@@ -8,16 +8,18 @@ using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Core;
 
-/// <summary>Sets the options of containers. <see cref="ServiceBuilder.Container"/> creates it. Not thread-safe.</summary>
+/// <summary>
+/// Configures a service's containers. Obtain an instance through <see cref="ServiceBuilder.Container"/>. Not thread-safe.
+/// </summary>
 public sealed partial class ContainerBuilder
 {
-    /// <summary>The test that disables the health check of the image.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The test value that disables the image's health check.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NoTest = "NONE";
 
-    /// <summary>The first word of a test that is a shell command.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>The first element of a health check test that runs a shell command.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string ShellTest = "CMD-SHELL";
 
@@ -29,7 +31,7 @@ public sealed partial class ContainerBuilder
 
     private readonly ContainerSpec _spec;
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ContainerBuilder(ContainerSpec spec) => _spec = spec;
 
@@ -46,9 +48,9 @@ public sealed partial class ContainerBuilder
         return this;
     }
 
-    /// <summary>Changes the message directly. Use this method for options that have no other method.</summary>
+    /// <summary>Modifies the underlying spec directly, for options that the builder does not expose.</summary>
     /// <remarks>Nothing is escaped, so nodes expand templates in these values.</remarks>
-    /// <param name="change">Changes the message in place.</param>
+    /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Change(Action<ContainerSpec> change)
     {
@@ -62,8 +64,8 @@ public sealed partial class ContainerBuilder
     /// <returns>This builder.</returns>
     public ContainerBuilder Image(string image) => Change(spec => spec.Image = image);
 
-    /// <summary>Replaces the entry point of the image.</summary>
-    /// <param name="words">The program and its first arguments. No word restores the entry point of the image.</param>
+    /// <summary>Overrides the image's entry point.</summary>
+    /// <param name="words">The executable and its leading arguments. An empty list restores the image's entry point.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Command(params string[] words)
     {
@@ -72,8 +74,8 @@ public sealed partial class ContainerBuilder
         return this;
     }
 
-    /// <summary>Sets the arguments of the program.</summary>
-    /// <param name="arguments">The arguments. They replace the existing arguments.</param>
+    /// <summary>Sets the command-line arguments.</summary>
+    /// <param name="arguments">The arguments, which replace any existing ones.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Arguments(params string[] arguments)
     {
@@ -93,20 +95,20 @@ public sealed partial class ContainerBuilder
         return this;
     }
 
-    /// <summary>Sets the user of the program.</summary>
-    /// <param name="user">USER or USER:GROUP, as names or numbers.</param>
+    /// <summary>Sets the user that the container runs as.</summary>
+    /// <param name="user">USER or USER:GROUP, as names or numeric IDs.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder User(string user) => Change(spec => spec.User = user);
 
-    /// <summary>Sets the time between the stop signal and the kill signal.</summary>
-    /// <param name="time">The time. Must not be negative. Default: 10 s.</param>
+    /// <summary>Sets how long to wait after the stop signal before killing the container.</summary>
+    /// <param name="time">A non-negative duration. The default is 10 seconds.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder StopGracePeriod(TimeSpan time) => Change(spec => spec.StopGracePeriod = Duration.FromTimeSpan(time));
 
-    /// <summary>Mounts a path of the node. Replaces an existing mount at the same path in the container.</summary>
+    /// <summary>Bind-mounts a path from the node, replacing any mount at the same target.</summary>
     /// <param name="source">The path on the node.</param>
     /// <param name="target">The path in the container.</param>
-    /// <param name="readOnly">True if the container cannot write. Default: false.</param>
+    /// <param name="readOnly">Whether the mount is read-only. The default is false.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Bind(string source, string target, bool readOnly = false) =>
         Mount(
@@ -119,10 +121,10 @@ public sealed partial class ContainerBuilder
             }
         );
 
-    /// <summary>Mounts a volume of the node. The node creates it if it does not exist. Replaces a mount at the same path.</summary>
+    /// <summary>Mounts a node-local volume, creating it if necessary. Replaces any mount at the same target.</summary>
     /// <param name="name">The name of the volume.</param>
     /// <param name="target">The path in the container.</param>
-    /// <param name="readOnly">True if the container cannot write. Default: false.</param>
+    /// <param name="readOnly">Whether the mount is read-only. The default is false.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Volume(string name, string target, bool readOnly = false) =>
         Mount(
@@ -135,10 +137,10 @@ public sealed partial class ContainerBuilder
             }
         );
 
-    /// <summary>Mounts a cluster volume, which is available on several nodes. Replaces a mount at the same path.</summary>
-    /// <param name="name">The name of the volume, or <c>group:NAME</c> for any volume of a group.</param>
+    /// <summary>Mounts a cluster volume, which is available on multiple nodes. Replaces any mount at the same target.</summary>
+    /// <param name="name">The volume name, or <c>group:NAME</c> for any volume in a group.</param>
     /// <param name="target">The path in the container.</param>
-    /// <param name="readOnly">True if the container cannot write. Default: false.</param>
+    /// <param name="readOnly">Whether the mount is read-only. The default is false.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder ClusterVolume(string name, string target, bool readOnly = false) =>
         Mount(
@@ -151,15 +153,15 @@ public sealed partial class ContainerBuilder
             }
         );
 
-    /// <summary>Adds a mount with all options. Replaces an existing mount at the same path in the container.</summary>
-    /// <param name="text">The mount in the format of Docker, for example <c>type=tmpfs,target=/tmp,tmpfs-size=64m</c>.</param>
+    /// <summary>Adds a mount of any type, replacing any mount at the same target.</summary>
+    /// <param name="text">The mount in Docker's syntax, for example <c>type=tmpfs,target=/tmp,tmpfs-size=64m</c>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">The text has another format.</exception>
+    /// <exception cref="SwarmException">The syntax is invalid.</exception>
     public ContainerBuilder Mount(string text) => Mount(MountText.Parse(text));
 
     /// <summary>Makes a secret available as a file in <c>/run/secrets</c>.</summary>
     /// <param name="name">The name of the secret.</param>
-    /// <param name="file">The name of the file. Default: the name of the secret.</param>
+    /// <param name="file">The file name. Defaults to the secret's name.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Secret(string name, string? file = null)
     {
@@ -170,7 +172,7 @@ public sealed partial class ContainerBuilder
 
     /// <summary>Makes a config available as a file.</summary>
     /// <param name="name">The name of the config.</param>
-    /// <param name="file">The path of the file, or a name in the root directory. Default: the name of the config.</param>
+    /// <param name="file">The file path, or a file name in the root directory. Defaults to the config's name.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Config(string name, string? file = null)
     {
@@ -184,7 +186,7 @@ public sealed partial class ContainerBuilder
     /// <returns>This builder.</returns>
     public ContainerBuilder Hostname(string name) => Change(spec => spec.Hostname = ToTemplate(name));
 
-    /// <summary>Adds a name to the hosts file of the containers.</summary>
+    /// <summary>Adds an entry to the container's hosts file.</summary>
     /// <param name="name">The host name.</param>
     /// <param name="address">The IP address.</param>
     /// <returns>This builder.</returns>
@@ -195,8 +197,8 @@ public sealed partial class ContainerBuilder
         return this;
     }
 
-    /// <summary>Sets the DNS servers of the containers.</summary>
-    /// <param name="servers">The IP addresses. They replace the existing servers.</param>
+    /// <summary>Sets the container's DNS servers.</summary>
+    /// <param name="servers">The servers' IP addresses, which replace any existing ones.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Dns(params string[] servers) =>
         Change(spec =>
@@ -206,8 +208,8 @@ public sealed partial class ContainerBuilder
             dns.Nameservers.AddRange(servers);
         });
 
-    /// <summary>Sets additional groups of the user.</summary>
-    /// <param name="groups">The names or numbers. They replace the existing groups.</param>
+    /// <summary>Sets the user's supplementary groups.</summary>
+    /// <param name="groups">The group names or IDs, which replace any existing ones.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Groups(params string[] groups) =>
         Change(spec =>
@@ -216,11 +218,11 @@ public sealed partial class ContainerBuilder
             spec.Groups.AddRange(groups);
         });
 
-    /// <summary>Gives the containers a terminal.</summary>
+    /// <summary>Allocates a pseudo-terminal for the container.</summary>
     /// <returns>This builder.</returns>
     public ContainerBuilder Tty() => Change(static spec => spec.Tty = true);
 
-    /// <summary>Runs a small init process, which forwards signals and removes ended child processes.</summary>
+    /// <summary>Runs the command under a small init process that handles signal forwarding and zombie reaping.</summary>
     /// <returns>This builder.</returns>
     public ContainerBuilder Init() => Change(static spec => spec.Init = true);
 
@@ -233,15 +235,15 @@ public sealed partial class ContainerBuilder
     /// <returns>This builder.</returns>
     public ContainerBuilder AddCapability(string name) => Move(_spec.CapabilityDrop, _spec.CapabilityAdd, name);
 
-    /// <summary>Removes a Linux capability.</summary>
-    /// <param name="name">The name, for example <c>CAP_CHOWN</c>. <c>ALL</c> removes all capabilities that are not added.</param>
+    /// <summary>Drops a Linux capability.</summary>
+    /// <param name="name">The capability, such as <c>CAP_CHOWN</c>, or <c>ALL</c> to drop every capability not explicitly added.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder DropCapability(string name) => Move(_spec.CapabilityAdd, _spec.CapabilityDrop, name);
 
-    /// <summary>Sets a kernel limit for the processes of the containers.</summary>
+    /// <summary>Sets a resource limit (ulimit) for the container's processes.</summary>
     /// <param name="name">The name, for example <c>nofile</c>.</param>
-    /// <param name="soft">The limit. -1 means no limit.</param>
-    /// <param name="hard">The highest limit that a process can set itself. Default: the same limit.</param>
+    /// <param name="soft">The soft limit, or -1 for unlimited.</param>
+    /// <param name="hard">The hard limit, up to which a process can raise its soft limit. Defaults to the soft limit.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Ulimit(string name, long soft, long? hard = null)
     {
@@ -257,7 +259,7 @@ public sealed partial class ContainerBuilder
         return this;
     }
 
-    /// <summary>Sets a kernel setting of the containers.</summary>
+    /// <summary>Sets a kernel parameter in the container.</summary>
     /// <param name="name">The name, for example <c>net.core.somaxconn</c>.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Sysctl(string name, string value) => Change(spec => spec.Sysctls[name] = value);
@@ -265,14 +267,14 @@ public sealed partial class ContainerBuilder
     /// <summary>Sets a security option, for example a seccomp or AppArmor profile.</summary>
     /// <param name="text">An option in Docker's <c>--security-opt</c> syntax, for example <c>no-new-privileges</c>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">The text has another format.</exception>
+    /// <exception cref="SwarmException">The syntax is invalid.</exception>
     public ContainerBuilder Security(string text) => Change(spec => SecurityText.Apply(spec, text));
 
-    /// <summary>Checks regularly that the program works. If it does not, the task fails and the cluster replaces it.</summary>
-    /// <param name="command">A shell command in the container. It succeeds with exit code 0.</param>
-    /// <param name="interval">The time between two checks. Default: the interval of the engine, which is 30 s.</param>
-    /// <param name="retries">The number of failures in a row until the task fails. 0 means the default of the engine, which is 3.</param>
-    /// <param name="startPeriod">The time after the start in which failures do not count. Default: none.</param>
+    /// <summary>Configures a periodic health check. An unhealthy task fails and is replaced.</summary>
+    /// <param name="command">A shell command to run in the container. Exit code 0 means healthy.</param>
+    /// <param name="interval">The interval between checks. The engine's default is 30 seconds.</param>
+    /// <param name="retries">The number of consecutive failures after which the task fails, or 0 for the engine's default of 3.</param>
+    /// <param name="startPeriod">A startup grace period during which failures are ignored. By default, there is none.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder HealthCheck(string command, TimeSpan? interval = null, int retries = 0, TimeSpan? startPeriod = null)
     {
@@ -281,13 +283,13 @@ public sealed partial class ContainerBuilder
         return ChangeHealthCheck(command, interval, retries: retries, startPeriod: startPeriod);
     }
 
-    /// <summary>Changes the health check, and enables it if it was disabled. Values that are null do not change.</summary>
-    /// <param name="command">A shell command in the container. A new health check uses the command of the image.</param>
-    /// <param name="interval">The time between two checks.</param>
-    /// <param name="timeout">The maximum time of one check.</param>
-    /// <param name="retries">The number of failures in a row until the task fails.</param>
-    /// <param name="startPeriod">The time after the start in which failures do not count.</param>
-    /// <param name="startInterval">The time between two checks in the start period.</param>
+    /// <summary>Updates the health check, enabling it if it was disabled. Null arguments keep the current values.</summary>
+    /// <param name="command">A shell command to run in the container. A new health check defaults to the image's command.</param>
+    /// <param name="interval">The interval between checks.</param>
+    /// <param name="timeout">The timeout for each check.</param>
+    /// <param name="retries">The number of consecutive failures after which the task fails.</param>
+    /// <param name="startPeriod">A startup grace period during which failures are ignored.</param>
+    /// <param name="startInterval">The interval between checks during the start period.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder ChangeHealthCheck(
         string? command = null,
@@ -313,11 +315,11 @@ public sealed partial class ContainerBuilder
         return this;
     }
 
-    /// <summary>Disables the health check, also the health check of the image.</summary>
+    /// <summary>Disables health checks, including any defined by the image.</summary>
     /// <returns>This builder.</returns>
     public ContainerBuilder NoHealthCheck() => Change(static spec => spec.Healthcheck = new HealthConfig { Test = { NoTest } });
 
-    /// <summary>Sets the credentials with which the nodes pull the image.</summary>
+    /// <summary>Sets the registry credentials used to pull the image.</summary>
     /// <returns>This builder.</returns>
     public ContainerBuilder Registry(RegistryCredentials credentials)
     {

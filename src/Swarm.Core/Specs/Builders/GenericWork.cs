@@ -5,13 +5,13 @@ using Swarm.Api.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Changes the payload of generic tasks.</summary>
+/// <summary>Helpers for editing generic task specs.</summary>
 internal static class GenericWork
 {
-    /// <summary>Changes the payload of a task. A task of another kind gets a new payload.</summary>
+    /// <summary>Modifies a task's payload, starting from an empty one if the task was of a different kind.</summary>
     /// <typeparam name="T">The type of the payload.</typeparam>
-    /// <param name="kind">The kind of the task.</param>
-    /// <param name="change">Changes the payload in place.</param>
+    /// <param name="kind">The task kind.</param>
+    /// <param name="change">A callback that modifies the payload in place.</param>
     public static void Change<T>(TaskSpec task, string kind, Action<T> change)
         where T : IMessage, new()
     {
@@ -25,7 +25,7 @@ internal static class GenericWork
 
     /// <summary>Gives a generic task access to a secret or config.</summary>
     /// <param name="type">The type of the object.</param>
-    /// <param name="name">The name or id of the object.</param>
+    /// <param name="name">The object's name or ID.</param>
     public static void AddReference(TaskSpec task, ResourceType type, string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -36,7 +36,7 @@ internal static class GenericWork
         }
     }
 
-    /// <summary>Sets a variable in a list of NAME=VALUE. Replaces an existing variable with the same name.</summary>
+    /// <summary>Adds or replaces a variable in a list of NAME=VALUE entries.</summary>
     public static void SetVariable(IList<string> variables, string name, string value)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);

@@ -8,38 +8,36 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>
-/// Builds the spec of a network. You can use a builder wherever a <see cref="NetworkSpec"/> is
-/// required. Not thread-safe.
-/// </summary>
+/// <summary>Builds a network spec. The builder converts implicitly to <see cref="NetworkSpec"/>. Not thread-safe.</summary>
 /// <example><c>NetworkBuilder.Overlay("back").Subnet("10.5.0.0/24").Attachable()</c></example>
 public sealed class NetworkBuilder
 {
     private readonly NetworkSpec _spec;
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public NetworkBuilder(NetworkSpec spec) => _spec = spec;
 
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
     public static implicit operator NetworkSpec(NetworkBuilder builder) => builder.Build();
 
-    /// <summary>Creates a network that connects tasks on all nodes.</summary>
+    /// <summary>Defines an overlay network, which connects tasks across nodes.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
-    /// <returns>A builder. Without further settings, the cluster selects the addresses.</returns>
+    /// <returns>A new builder. By default, the cluster allocates the subnet.</returns>
     public static NetworkBuilder Overlay(string name) => Create(name, new NetworkSpec());
 
     /// <summary>
-    /// Creates the network for published ports. Each new cluster has this network, so use this method only after you removed it.
+    /// Defines the ingress network, which carries published ports. Every cluster starts with one, so this is needed only if you have
+    /// removed it.
     /// </summary>
-    /// <param name="name">The name. Default: <c>ingress</c>.</param>
+    /// <param name="name">The network name. The default is <c>ingress</c>.</param>
     /// <returns>A builder.</returns>
     public static NetworkBuilder Ingress(string name = NetworkObjects.Ingress) => Create(name, new NetworkSpec { Ingress = true });
 
     /// <summary>Builds and validates the spec.</summary>
-    /// <returns>A new message. Later changes of this builder do not change it.</returns>
+    /// <returns>A new spec, unaffected by later changes to this builder.</returns>
     /// <exception cref="SwarmException">
-    /// A setting is not valid. <see cref="SwarmException.Reason"/> is the id of a rule in <see cref="SpecRules"/>.
+    /// A setting is invalid. <see cref="SwarmException.Reason"/> identifies the violated rule in <see cref="SpecRules"/>.
     /// </exception>
     public NetworkSpec Build()
     {
@@ -48,8 +46,8 @@ public sealed class NetworkBuilder
         return spec;
     }
 
-    /// <summary>Changes the message directly. Use this method for settings that have no other method.</summary>
-    /// <param name="change">Changes the message in place.</param>
+    /// <summary>Modifies the underlying spec directly, for settings that the builder does not expose.</summary>
+    /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
     public NetworkBuilder Change(Action<NetworkSpec> change)
     {
@@ -59,12 +57,12 @@ public sealed class NetworkBuilder
     }
 
     /// <summary>
-    /// Sets a subnet. A network can have one IPv4 subnet and one IPv6 subnet. An IPv6 subnet also enables IPv6. If the network has only an
-    /// IPv6 subnet, the cluster adds an IPv4 subnet. For a network without IPv4, then call <c>Change(n => n.Ipv6Enabled = false)</c>.
+    /// Adds a subnet. A network can have one IPv4 and one IPv6 subnet. Adding an IPv6 subnet enables IPv6, and the cluster still allocates
+    /// an IPv4 subnet if none is specified. For an IPv6-only network, follow this call with <c>Change(n => n.Ipv6Enabled = false)</c>.
     /// </summary>
-    /// <param name="subnet">The first address and the prefix length, for example <c>10.5.0.0/24</c>.</param>
-    /// <param name="gateway">An address for the gateway. Default: the first address after the start of the subnet.</param>
-    /// <param name="range">The part of the subnet from which tasks get their addresses. Default: the complete subnet.</param>
+    /// <param name="subnet">The subnet in CIDR notation, for example <c>10.5.0.0/24</c>.</param>
+    /// <param name="gateway">The gateway address. Defaults to the subnet's first host address.</param>
+    /// <param name="range">The range from which task addresses are allocated. Defaults to the whole subnet.</param>
     /// <returns>This builder.</returns>
     public NetworkBuilder Subnet(string subnet, string? gateway = null, string? range = null)
     {
@@ -83,8 +81,10 @@ public sealed class NetworkBuilder
         return this;
     }
 
-    /// <summary>Reserves an address of the last subnet, for example for a router. Tasks do not get this address.</summary>
-    /// <param name="name">The name of the address.</param>
+    /// <summary>
+    /// Reserves an address in the most recently added subnet, for example for a router, so that it is never assigned to a task.
+    /// </summary>
+    /// <param name="name">A name for the reservation.</param>
     /// <param name="address">The IP address.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="InvalidOperationException">The network has no subnet yet.</exception>
@@ -96,7 +96,7 @@ public sealed class NetworkBuilder
         return this;
     }
 
-    /// <summary>Gives tasks also IPv6 addresses.</summary>
+    /// <summary>Enables IPv6 addresses for tasks, in addition to IPv4.</summary>
     /// <returns>This builder.</returns>
     public NetworkBuilder Ipv6()
     {
@@ -104,7 +104,7 @@ public sealed class NetworkBuilder
         return this;
     }
 
-    /// <summary>Separates the network from the outside: its tasks reach only each other.</summary>
+    /// <summary>Isolates the network so that its tasks can reach only each other.</summary>
     /// <returns>This builder.</returns>
     public NetworkBuilder Internal()
     {
@@ -112,7 +112,7 @@ public sealed class NetworkBuilder
         return this;
     }
 
-    /// <summary>Lets users attach their own containers, for example with <c>docker run --network NAME</c>.</summary>
+    /// <summary>Allows standalone containers to attach, for example with <c>docker run --network NAME</c>.</summary>
     /// <returns>This builder.</returns>
     public NetworkBuilder Attachable()
     {
@@ -120,16 +120,16 @@ public sealed class NetworkBuilder
         return this;
     }
 
-    /// <summary>Encrypts the traffic between nodes.</summary>
+    /// <summary>Encrypts traffic between nodes.</summary>
     /// <returns>This builder.</returns>
     public NetworkBuilder Encrypted() => Option(NetworkObjects.EncryptedOption, "");
 
-    /// <summary>Sets the size of the largest packet.</summary>
-    /// <param name="bytes">The MTU, from 626 to 65485 bytes. Default: what fits on the link between the nodes.</param>
+    /// <summary>Sets the maximum transmission unit (MTU).</summary>
+    /// <param name="bytes">The MTU, from 626 to 65485 bytes. Defaults to the largest size that fits the link between nodes.</param>
     /// <returns>This builder.</returns>
     public NetworkBuilder Mtu(int bytes) => Option(NetworkObjects.MtuOption, bytes.ToString(CultureInfo.InvariantCulture));
 
-    /// <summary>Sets an option of the network driver.</summary>
+    /// <summary>Sets a network driver option.</summary>
     /// <param name="name">The name of the option, for example <c>com.docker.network.driver.mtu</c>.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
@@ -139,7 +139,7 @@ public sealed class NetworkBuilder
         return this;
     }
 
-    /// <summary>Sets a label of the network.</summary>
+    /// <summary>Sets a network label.</summary>
     /// <param name="name">The name of the label.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>

@@ -7,7 +7,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// Sets the options of processes. <see cref="ServiceBuilder.Process(Action{ProcessBuilder})"/> creates it. Not thread-safe.
+/// Configures a service's processes. Obtain an instance through <see cref="ServiceBuilder.Process(Action{ProcessBuilder})"/>. Not
+/// thread-safe.
 /// </summary>
 public sealed class ProcessBuilder
 {
@@ -33,9 +34,9 @@ public sealed class ProcessBuilder
         return this;
     }
 
-    /// <summary>Changes the message directly. Use this method for options that have no other method.</summary>
+    /// <summary>Modifies the underlying spec directly, for options that the builder does not expose.</summary>
     /// <remarks>Nothing is escaped, so nodes expand templates in these values.</remarks>
-    /// <param name="change">Changes the message in place.</param>
+    /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
     public ProcessBuilder Change(Action<ProcessSpec> change)
     {
@@ -44,9 +45,9 @@ public sealed class ProcessBuilder
         return this;
     }
 
-    /// <summary>Sets the program and its arguments.</summary>
-    /// <param name="command">The path of the program on the nodes. A name without a slash is searched in the PATH of the node.</param>
-    /// <param name="arguments">The arguments. They replace the existing arguments. No shell is used.</param>
+    /// <summary>Sets the executable and its arguments.</summary>
+    /// <param name="command">The executable's path on the nodes. A name without a slash is resolved using the node's PATH.</param>
+    /// <param name="arguments">The arguments, which replace any existing ones. They are not interpreted by a shell.</param>
     /// <returns>This builder.</returns>
     public ProcessBuilder Command(string command, params string[] arguments)
     {
@@ -72,25 +73,25 @@ public sealed class ProcessBuilder
     /// <returns>This builder.</returns>
     public ProcessBuilder Directory(string path) => Change(spec => spec.Dir = ToTemplate(path));
 
-    /// <summary>Sets the user of the process.</summary>
-    /// <param name="user">USER or USER:GROUP, as names or numbers. The node can have a default.</param>
+    /// <summary>Sets the user that the process runs as.</summary>
+    /// <param name="user">USER or USER:GROUP, as names or numeric IDs. The node may define a default.</param>
     /// <returns>This builder.</returns>
     public ProcessBuilder User(string user) => Change(spec => spec.User = user);
 
-    /// <summary>Sets the time between the stop signal and the kill signal.</summary>
-    /// <param name="time">The time. Must not be negative. Default: 10 s.</param>
+    /// <summary>Sets how long to wait after the stop signal before killing the process.</summary>
+    /// <param name="time">A non-negative duration. The default is 10 seconds.</param>
     /// <returns>This builder.</returns>
     public ProcessBuilder StopGracePeriod(TimeSpan time) => Change(spec => spec.StopGracePeriod = Duration.FromTimeSpan(time));
 
     /// <summary>
-    /// Keeps the task in the state STARTING until the process has written a port to the file in <c>SWARM_PORTS_FILE</c>. So an update
-    /// continues only when the new task responds.
+    /// Keeps the task in the STARTING state until the process writes a port to the file named by <c>SWARM_PORTS_FILE</c>, so that rolling
+    /// updates wait until the new task is listening.
     /// </summary>
     /// <returns>This builder.</returns>
     public ProcessBuilder RunningWhenListening() => Change(static spec => spec.RunningWhenListening = true);
 
     /// <summary>Gives the process access to a secret.</summary>
-    /// <param name="name">The name or id of the secret.</param>
+    /// <param name="name">The secret's name or ID.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public ProcessBuilder Secret(string name)
@@ -100,7 +101,7 @@ public sealed class ProcessBuilder
     }
 
     /// <summary>Gives the process access to a config.</summary>
-    /// <param name="name">The name or id of the config.</param>
+    /// <param name="name">The config's name or ID.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public ProcessBuilder Config(string name)
@@ -110,10 +111,10 @@ public sealed class ProcessBuilder
     }
 
     /// <summary>
-    /// Gives the process a cluster volume. Its path is in an environment variable, for example <c>SWARM_VOLUME_DATA</c> for the volume
-    /// <c>data</c>.
+    /// Gives the process access to a cluster volume. The path is passed in an environment variable, such as <c>SWARM_VOLUME_DATA</c> for a
+    /// volume named <c>data</c>.
     /// </summary>
-    /// <param name="name">The name or id of the volume, or <c>group:NAME</c> for any volume of a group.</param>
+    /// <param name="name">The volume's name or ID, or <c>group:NAME</c> for any volume in a group.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public ProcessBuilder ClusterVolume(string name)

@@ -7,7 +7,7 @@ namespace Swarm.Core;
 /// <content>Nodes, resources, networks and ports.</content>
 public sealed partial class ServiceBuilder
 {
-    /// <summary>Runs tasks only on nodes that meet a constraint. Several constraints must all be met.</summary>
+    /// <summary>Adds a placement constraint. Tasks run only on nodes that satisfy every constraint.</summary>
     /// <param name="expression">KEY==VALUE or KEY!=VALUE, for example <c>node.labels.disk==ssd</c> or <c>node.role==worker</c>.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Constraint(string expression)
@@ -35,10 +35,12 @@ public sealed partial class ServiceBuilder
         return name is null ? this : Constraint($"{ReservedNodes.Key}=={name}");
     }
 
-    /// <summary>Distributes the tasks evenly over the values of a label. A second call distributes the tasks within each value.</summary>
-    /// <param name="label">The label of a node or of its engine, for example <c>node.labels.zone</c>.</param>
+    /// <summary>
+    /// Spreads tasks evenly across the values of a label. Each additional call spreads them within the groups formed by the previous one.
+    /// </summary>
+    /// <param name="label">A node or engine label, for example <c>node.labels.zone</c>.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the text is not a label of a node or engine.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the value does not name a node or engine label.</exception>
     public ServiceBuilder SpreadOver(string label)
     {
         RequiredPlacement.Preferences.Add(SpecText.ParsePreference("spread=" + label));
@@ -49,10 +51,10 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder BinPack(bool enabled = true) =>
         Label(PlacementLabels.Strategy, enabled ? PlacementLabels.BinPack : PlacementLabels.Spread);
 
-    /// <summary>Limits the number of tasks on one node.</summary>
-    /// <param name="max">The maximum number. 0 means no limit. Must not be negative.</param>
+    /// <summary>Limits the number of tasks per node.</summary>
+    /// <param name="max">The limit, or 0 for unlimited.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The limit is negative.</exception>
     public ServiceBuilder MaxReplicasPerNode(int max)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(max);
@@ -60,11 +62,11 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Reserves resources for each task. A task runs only on a node where these resources are free.</summary>
-    /// <param name="cpus">The number of CPUs, for example 0.5. At least 0.001. Null keeps the current value.</param>
-    /// <param name="memory">The memory, for example <c>512m</c> or <c>1g</c>. At least 4 MiB. Null keeps the current value.</param>
+    /// <summary>Reserves resources for each task. Tasks are placed only on nodes with enough unreserved capacity.</summary>
+    /// <param name="cpus">The number of CPUs, such as 0.5, or null to keep the current value. The minimum is 0.001.</param>
+    /// <param name="memory">A size such as <c>512m</c> or <c>1g</c>, or null to keep the current value. The minimum is 4 MiB.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the memory is not a number of bytes.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the memory size is invalid.</exception>
     public ServiceBuilder Reserve(double? cpus = null, string? memory = null)
     {
         SetResources((TaskSpec.Resources ??= new ResourceRequirements()).Reservations ??= new Resources(), cpus, memory);
@@ -72,13 +74,13 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>
-    /// Reserves generic resources for each task, for example GPUs. The node declares them with <c>--generic-node-resources</c>. The task gets
-    /// their names as environment variables, and a container also gets the devices.
+    /// Reserves generic resources, such as GPUs, for each task. Nodes advertise them with <c>--generic-node-resources</c>. Tasks receive
+    /// the resource names in environment variables, and containers also get access to the devices.
     /// </summary>
-    /// <param name="kind">The kind of the resource, for example <c>gpu</c>.</param>
-    /// <param name="count">The number for each task. At least 1. Default: 1.</param>
+    /// <param name="kind">The resource kind, for example <c>gpu</c>.</param>
+    /// <param name="count">The number of units per task. The default and minimum is 1.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is less than 1.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The count is less than 1.</exception>
     public ServiceBuilder ReserveResource(string kind, int count = 1)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
@@ -92,11 +94,11 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Limits the resources of each task.</summary>
-    /// <param name="cpus">The number of CPUs, for example 0.5. At least 0.001. Null keeps the current value.</param>
-    /// <param name="memory">The memory, for example <c>512m</c> or <c>1g</c>. At least 4 MiB. Null keeps the current value.</param>
+    /// <summary>Sets CPU and memory limits for each task.</summary>
+    /// <param name="cpus">The number of CPUs, such as 0.5, or null to keep the current value. The minimum is 0.001.</param>
+    /// <param name="memory">A size such as <c>512m</c> or <c>1g</c>, or null to keep the current value. The minimum is 4 MiB.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the memory is not a number of bytes.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the memory size is invalid.</exception>
     public ServiceBuilder Limit(double? cpus = null, string? memory = null)
     {
         SetResources((TaskSpec.Resources ??= new ResourceRequirements()).Limits ??= new Resources(), cpus, memory);
@@ -108,7 +110,7 @@ public sealed partial class ServiceBuilder
     /// The network's name or ID. <c>host</c> is the node's own network. <c>none</c> leaves a container with only a loopback interface, and
     /// cannot be combined with other networks or published ports.
     /// </param>
-    /// <param name="aliases">More names under which other tasks of the network find the service. Default: none.</param>
+    /// <param name="aliases">Optional additional DNS names for the service on this network.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Network(string network, params string[] aliases)
     {
@@ -116,39 +118,37 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Publishes a port on all nodes. Connections are balanced over all tasks. The cluster needs an ingress network.</summary>
-    /// <param name="published">The port on the nodes. 0 selects a free port from 30000 to 32767.</param>
-    /// <param name="target">The port of the tasks, from 1 to 65535.</param>
+    /// <summary>Publishes a port on every node and load-balances connections across the tasks. Requires an ingress network.</summary>
+    /// <param name="published">The port to open on the nodes, or 0 to pick a free port from 30000 to 32767.</param>
+    /// <param name="target">The port that the tasks listen on, from 1 to 65535.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">A port is not in the range of TCP ports.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A port is out of range.</exception>
     public ServiceBuilder Publish(int published, int target) => Publish(published, target, new PublishOptions());
 
-    /// <summary>Publishes a port on all nodes, with more options.</summary>
-    /// <param name="published">The port on the nodes. 0 selects a free port from 30000 to 32767.</param>
-    /// <param name="target">The port of the tasks, from 1 to 65535.</param>
-    /// <param name="options">
-    /// Whether a node forwards connections only to its own tasks, and the address of the nodes on which the port is published.
-    /// </param>
+    /// <summary>Publishes a port on every node using the specified options.</summary>
+    /// <param name="published">The port to open on the nodes, or 0 to pick a free port from 30000 to 32767.</param>
+    /// <param name="target">The port that the tasks listen on, from 1 to 65535.</param>
+    /// <param name="options">Options such as the host address to bind and whether nodes forward only to local tasks.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">A port is not in the range of TCP ports.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A port is out of range.</exception>
     public ServiceBuilder Publish(int published, int target, PublishOptions options) =>
         Publish(published, target, PortConfig.Types.PublishMode.Ingress, options);
 
-    /// <summary>Publishes a port on each node that runs a task. A node forwards connections only to its own task.</summary>
-    /// <param name="published">The port on the node. 0 selects a free port.</param>
-    /// <param name="target">The port of the task, from 1 to 65535.</param>
+    /// <summary>Publishes a port on each node that runs a task. Connections go only to the local task.</summary>
+    /// <param name="published">The port to open on the node, or 0 to pick a free port.</param>
+    /// <param name="target">The port that the task listens on, from 1 to 65535.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">A port is not in the range of TCP ports.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A port is out of range.</exception>
     public ServiceBuilder PublishOnHost(int published, int target) =>
         Publish(published, target, PortConfig.Types.PublishMode.Host, new PublishOptions());
 
-    /// <summary>Publishes ports that a text describes.</summary>
+    /// <summary>Publishes ports specified as a string.</summary>
     /// <param name="text">
     /// Ports, for example <c>30000:80</c> or <c>target=53,published=30053,mode=host,protocol=udp</c>. See
     /// <see cref="SpecText.ParsePublishedPorts"/>, or <see cref="SpecText.ParseNamedPorts"/> for values such as <c>web:80/tcp:30000</c>.
     /// </param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">The text has another format.</exception>
+    /// <exception cref="SwarmException">The syntax is invalid.</exception>
     public ServiceBuilder Publish(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

@@ -9,21 +9,21 @@ namespace Swarm.Core;
 /// <content>Restarts and updates.</content>
 public sealed partial class ServiceBuilder
 {
-    /// <summary>Restarts each task that ends, with or without an error. This is the default.</summary>
-    /// <param name="delay">The delay before a restart. Null keeps the current value, which is 5 s by default.</param>
-    /// <param name="maxAttempts">The maximum number of restarts. 0 means no limit. Null keeps the current value.</param>
-    /// <param name="window">The time in which restarts are counted. 0 means all time. Null keeps the current value.</param>
+    /// <summary>Restarts tasks whenever they exit, whether or not they failed. This is the default.</summary>
+    /// <param name="delay">The restart delay, or null to keep the current value. The default is 5 seconds.</param>
+    /// <param name="maxAttempts">The maximum number of restarts (0 for unlimited), or null to keep the current value.</param>
+    /// <param name="window">The period over which restarts are counted (zero for unbounded), or null to keep the current value.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><c>maxAttempts</c> is negative.</exception>
     public ServiceBuilder RestartAlways(TimeSpan? delay = null, int? maxAttempts = null, TimeSpan? window = null) =>
         Restart(Condition.Any, delay, ToNumber(maxAttempts, nameof(maxAttempts)), window);
 
-    /// <summary>Restarts tasks that end with an error.</summary>
-    /// <param name="delay">The delay before a restart. Null keeps the current value, which is 5 s by default.</param>
-    /// <param name="maxAttempts">The maximum number of restarts. 0 means no limit. Null keeps the current value.</param>
-    /// <param name="window">The time in which restarts are counted. 0 means all time. Null keeps the current value.</param>
+    /// <summary>Restarts tasks only when they fail.</summary>
+    /// <param name="delay">The restart delay, or null to keep the current value. The default is 5 seconds.</param>
+    /// <param name="maxAttempts">The maximum number of restarts (0 for unlimited), or null to keep the current value.</param>
+    /// <param name="window">The period over which restarts are counted (zero for unbounded), or null to keep the current value.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><c>maxAttempts</c> is negative.</exception>
     public ServiceBuilder RestartOnFailure(TimeSpan? delay = null, int? maxAttempts = null, TimeSpan? window = null) =>
         Restart(Condition.OnFailure, delay, ToNumber(maxAttempts, nameof(maxAttempts)), window);
 
@@ -36,11 +36,11 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder NeverRestart() =>
         Restart(Condition.None).SetOrRemoveLabel(BatchJobRuns.KeepRunLabel, BatchJobRuns.IsBatchJob(_spec) ? "true" : null);
 
-    /// <summary>Changes the restart policy. Values that are null do not change.</summary>
-    /// <param name="condition">When tasks are restarted. A new policy restarts them always.</param>
-    /// <param name="delay">The time before a restart.</param>
-    /// <param name="maxAttempts">The maximum number of restarts. 0 for no limit.</param>
-    /// <param name="window">The time in which restarts are counted.</param>
+    /// <summary>Updates the restart policy. Null arguments keep the current values.</summary>
+    /// <param name="condition">When to restart tasks. A new policy defaults to always restarting.</param>
+    /// <param name="delay">The restart delay.</param>
+    /// <param name="maxAttempts">The maximum number of restarts, or 0 for unlimited.</param>
+    /// <param name="window">The period over which restarts are counted.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Restart(Condition? condition, TimeSpan? delay = null, ulong? maxAttempts = null, TimeSpan? window = null)
     {
@@ -53,8 +53,8 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>
-    /// Doubles the restart delay with each restart, up to a maximum. After a task has run for 10 minutes, the delay starts from the
-    /// beginning.
+    /// Enables exponential backoff, doubling the delay after each restart up to a maximum. The delay resets once a task has run for 10
+    /// minutes.
     /// </summary>
     /// <param name="maxDelay">From 1 second to 1 day, and no shorter than the restart delay. Null turns backoff off.</param>
     /// <returns>This builder.</returns>
@@ -63,23 +63,23 @@ public sealed partial class ServiceBuilder
         SetOrRemoveLabel(RestartBackoff.MaxDelayLabel, maxDelay is { } max ? RestartBackoff.Format(max) : null);
 
     /// <summary>
-    /// Starts the tasks only after other services are ready: one of their tasks is running and healthy. A batch job is ready when it has
-    /// completed. While the tasks wait, their images are already prepared.
+    /// Delays task startup until other services are ready. A service is ready when it has a running, healthy task, and a batch job when it
+    /// has completed. Images are prepared in the meantime.
     /// </summary>
-    /// <param name="services">The names of the services. They can be created later. An empty list removes the dependencies.</param>
+    /// <param name="services">The names of the services, which need not exist yet. An empty list clears the dependencies.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder StartAfter(params string[] services) =>
         SetOrRemoveLabel(StartOrder.Label, services is [] ? null : StartOrder.Format(services));
 
-    /// <summary>Sets how an update replaces the tasks.</summary>
-    /// <param name="parallelism">The number of tasks to replace at the same time. 0 means all. Null keeps the current value.</param>
-    /// <param name="delay">The delay between two steps. Null keeps the current value, which is 0 by default.</param>
-    /// <param name="startFirst">True to start the new task before the old task stops. Null keeps the current value.</param>
+    /// <summary>Configures rolling updates.</summary>
+    /// <param name="parallelism">The number of tasks to replace at a time (0 for all), or null to keep the current value.</param>
+    /// <param name="delay">The delay between batches, or null to keep the current value. The default is zero.</param>
+    /// <param name="startFirst">Whether to start each new task before stopping the old one, or null to keep the current value.</param>
     /// <param name="rollBackOnFailure">
-    /// True to restore the previous spec if new tasks fail. False to pause the update. Null keeps the current value.
+    /// True to roll back if new tasks fail, false to pause the update, or null to keep the current value.
     /// </param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><c>parallelism</c> is negative.</exception>
     public ServiceBuilder Update(int? parallelism = null, TimeSpan? delay = null, bool? startFirst = null, bool? rollBackOnFailure = null)
     {
         UpdateConfig update = _spec.Update ??= NewUpdateConfig();
@@ -100,8 +100,8 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Changes any setting of updates. New settings replace one task at a time.</summary>
-    /// <param name="change">Changes the message in place.</param>
+    /// <summary>Modifies the update configuration directly. By default, tasks are replaced one at a time.</summary>
+    /// <param name="change">A callback that modifies the configuration in place.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder ChangeUpdate(Action<UpdateConfig> change)
     {
@@ -110,8 +110,8 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Changes any setting of rollbacks. New settings replace one task at a time.</summary>
-    /// <param name="change">Changes the message in place.</param>
+    /// <summary>Modifies the rollback configuration directly. By default, tasks are replaced one at a time.</summary>
+    /// <param name="change">A callback that modifies the configuration in place.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder ChangeRollback(Action<UpdateConfig> change)
     {
@@ -121,13 +121,12 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>
-    /// Sets how long a task continues after the decision to stop it. In this time, clients and gateways send new requests to other tasks.
-    /// After it, the task gets its stop signal. Use it for services that other programs find with <c>Swarm.ServiceDiscovery</c> or
-    /// <c>Swarm.Gateway</c>.
+    /// Delays a task's stop signal so that clients and gateways have time to route new requests elsewhere. Use this for services reached
+    /// through <c>Swarm.ServiceDiscovery</c> or <c>Swarm.Gateway</c>.
     /// </summary>
-    /// <param name="delay">The time, from zero to 5 minutes. Default: zero.</param>
+    /// <param name="delay">The delay, from zero (the default) to 5 minutes.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The time is out of range.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
     public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.Internal.StopDelay.Label, Core.Internal.StopDelay.Format(delay));
 
     /// <summary>
@@ -144,19 +143,19 @@ public sealed partial class ServiceBuilder
         return Label(TaskSettings.TimeoutLabel, GoDuration.Format(timeout));
     }
 
-    /// <summary>Starts a batch job at planned times, and not when it is created or changed.</summary>
+    /// <summary>Runs a batch job on a cron schedule instead of when it is created or updated.</summary>
     /// <param name="expression">
-    /// The cron expression: minute, hour, day of the month, month and day of the week. Example: <c>30 3 * * *</c> for each day at 3:30.
-    /// Macros such as <c>@hourly</c> are also valid.
+    /// A cron expression (minute, hour, day of month, month, day of week), such as <c>30 3 * * *</c> for 3:30 every day, or a macro such as
+    /// <c>@hourly</c>.
     /// </param>
-    /// <param name="timeZone">The time zone, for example <c>Europe/Vienna</c>. Null means UTC.</param>
-    /// <param name="overlap">What happens if the previous run has not ended. Default: the planned run is skipped.</param>
+    /// <param name="timeZone">The time zone, such as <c>Europe/Vienna</c>, or null for UTC.</param>
+    /// <param name="overlap">What to do if the previous run is still in progress. By default, the new run is skipped.</param>
     /// <param name="deadline">
-    /// How much too late a run can start, for example after a failure of all managers: from 1 second to 7 days. Null means 5 minutes.
+    /// How late a run may start, for example after a manager outage, from 1 second to 7 days. The default is 5 minutes.
     /// </param>
     /// <returns>This builder.</returns>
     /// <exception cref="InvalidOperationException">The service is not a batch job.</exception>
-    /// <exception cref="SwarmException">A value is invalid. The message contains the valid values.</exception>
+    /// <exception cref="SwarmException">An argument is invalid. The message lists the allowed values.</exception>
     public ServiceBuilder Schedule(
         string expression,
         string? timeZone = null,
@@ -169,8 +168,10 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Sets the number of runs of a batch job whose tasks and logs are kept.</summary>
-    /// <param name="runs">The number, including the current run: from 1 to 1,000. Default: the task history limit of the cluster.</param>
+    /// <summary>Sets how many batch job runs are retained, along with their tasks and logs.</summary>
+    /// <param name="runs">
+    /// The number of runs, from 1 to 1,000, including the current one. Defaults to the cluster's task history limit.
+    /// </param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is out of range.</exception>
     /// <exception cref="InvalidOperationException">The service is not a batch job.</exception>
@@ -181,30 +182,30 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>
-    /// Updates the service when there is a new version of a secret that it uses. Otherwise the service keeps the version that it has.
+    /// Updates the service automatically when a secret that it uses gets a new version. By default, a service stays on its current version.
     /// </summary>
-    /// <param name="name">The name of the first version, for example <c>password</c>.</param>
-    /// <param name="follow">False to keep the current version. Default: true.</param>
+    /// <param name="name">The name of the secret's first version, for example <c>password</c>.</param>
+    /// <param name="follow">True (the default) to follow new versions; false to pin the current one.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public ServiceBuilder FollowSecret(string name, bool follow = true) => Follow(ResourceType.Secret, name, follow);
 
     /// <summary>
-    /// Updates the service when there is a new version of a config that it uses. Otherwise the service keeps the version that it has.
+    /// Updates the service automatically when a config that it uses gets a new version. By default, a service stays on its current version.
     /// </summary>
-    /// <param name="name">The name of the first version, for example <c>nginx.conf</c>.</param>
-    /// <param name="follow">False to keep the current version. Default: true.</param>
+    /// <param name="name">The name of the config's first version, for example <c>nginx.conf</c>.</param>
+    /// <param name="follow">True (the default) to follow new versions; false to pin the current one.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public ServiceBuilder FollowConfig(string name, bool follow = true) => Follow(ResourceType.Config, name, follow);
 
     /// <summary>
-    /// Sets whether running tasks may move to another node when an operator requests equal nodes. The work of <c>AddReplicated</c> also moves
-    /// without a request. A move starts the new task before the old task stops.
+    /// Sets whether running tasks may be moved when an operator rebalances the cluster. Work registered with <c>AddReplicated</c> is also
+    /// rebalanced automatically. A move starts the new task before stopping the old one.
     /// </summary>
     /// <param name="allowed">
-    /// True: always. False: never, for example if two tasks of a slot must not run at the same time. Null, which is the default: only if
-    /// the tasks use no files of their nodes.
+    /// True to allow moves; false to prevent them, for example when two tasks in a slot must not overlap; or null (the default) to move
+    /// only tasks that use no node-local files.
     /// </param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Rebalance(bool? allowed)
@@ -213,13 +214,14 @@ public sealed partial class ServiceBuilder
         return allowed is { } value ? Label(RebalanceLabels.Service, value ? RebalanceLabels.Always : RebalanceLabels.Never) : this;
     }
 
-    /// <summary>Lets each update replace only some tasks, the canaries, and then wait for their promotion.</summary>
-    /// <param name="count">The number of canaries, at most the number of replicas. 0, which is the default, means none.</param>
+    /// <summary>Enables canary updates, which replace a subset of the tasks and then wait for promotion.</summary>
+    /// <param name="count">The number of canary tasks, up to the replica count. The default, 0, disables canaries.</param>
     /// <param name="promoteAfter">
-    /// The update continues when the canaries have run for this time without a failure. At most 30 days. Default: null, so a user promotes them.
+    /// How long the canaries must run without failing to be promoted automatically, up to 30 days. The default, null, requires manual
+    /// promotion.
     /// </param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">The count is negative.</exception>
     public ServiceBuilder Canary(int count, TimeSpan? promoteAfter = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
@@ -240,10 +242,10 @@ public sealed partial class ServiceBuilder
         return promoteAfter is { } time ? Label(Canaries.PromoteAfterLabel, GoDuration.Format(time)) : this;
     }
 
-    /// <summary>Sets whether a task with a writable, named, local volume runs only on the node that has this volume.</summary>
+    /// <summary>Sets whether a task that uses a writable, named local volume is pinned to the node holding that volume.</summary>
     /// <param name="stays">
-    /// True: it waits for this node. False: it starts elsewhere with an empty volume if necessary, as in Docker. Without this call, it waits
-    /// if the service has one replica, or if the name of the volume has a template.
+    /// True to wait for that node; false to start elsewhere with an empty volume if necessary, as Docker does. By default, tasks are pinned
+    /// if the service has one replica or the volume name contains a template.
     /// </param>
     /// <returns>This builder.</returns>
     public ServiceBuilder StayWithData(bool stays) => Label(LocalVolumes.StayLabel, stays ? "true" : "false");

@@ -8,16 +8,13 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>
-/// Builds the spec of a service. You can use a builder wherever a <see cref="ServiceSpec"/> is
-/// required. Not thread-safe.
-/// </summary>
+/// <summary>Builds a service spec. The builder converts implicitly to <see cref="ServiceSpec"/>. Not thread-safe.</summary>
 /// <example><c>ServiceBuilder.Replicated("web", 3).Image("nginx:alpine").PublishOnHost(30000, 80)</c></example>
 public sealed partial class ServiceBuilder
 {
     private readonly ServiceSpec _spec;
 
-    /// <summary>Creates a builder that changes a spec in place. <see cref="From"/> changes a copy instead.</summary>
+    /// <summary>Creates a builder that modifies a spec in place. Use <see cref="From"/> to work on a copy.</summary>
     public ServiceBuilder(ServiceSpec spec) => _spec = spec ?? throw new ArgumentNullException(nameof(spec));
 
     private TaskSpec TaskSpec => _spec.Task ??= new TaskSpec();
@@ -27,22 +24,24 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Creates a service with a fixed number of tasks.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
-    /// <param name="replicas">The number of tasks. Must not be negative. Default: 1.</param>
-    /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <param name="replicas">The number of tasks. The default is 1.</param>
+    /// <returns>A new builder. Next, specify what to run, for example with <see cref="Image"/>.</returns>
+    /// <exception cref="ArgumentOutOfRangeException"><c>replicas</c> is negative.</exception>
     public static ServiceBuilder Replicated(string name, int replicas = 1) => Create(name).Mode("replicated").Replicas(replicas);
 
-    /// <summary>Creates a service with one task on each suitable node.</summary>
+    /// <summary>Creates a service that runs one task on every eligible node.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
-    /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
+    /// <returns>A new builder. Next, specify what to run, for example with <see cref="Image"/>.</returns>
     public static ServiceBuilder Global(string name) => Create(name).Mode("global");
 
-    /// <summary>Creates a batch job whose tasks run until they complete. Each change of a batch job starts it again.</summary>
+    /// <summary>Creates a batch job whose tasks run to completion. Updating the job runs it again.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
-    /// <param name="completions">The number of tasks that must complete. Must not be negative. Default: 1.</param>
-    /// <param name="maxConcurrent">The maximum number of tasks at the same time. 0 means no limit. Default: all.</param>
-    /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">A number is negative.</exception>
+    /// <param name="completions">The number of tasks that must complete. The default is 1.</param>
+    /// <param name="maxConcurrent">
+    /// The maximum number of concurrent tasks, or 0 for unlimited. By default, all tasks can run concurrently.
+    /// </param>
+    /// <returns>A new builder. Next, specify what to run, for example with <see cref="Image"/>.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">Either count is negative.</exception>
     public static ServiceBuilder ReplicatedBatchJob(string name, int completions = 1, int? maxConcurrent = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(completions);
@@ -51,16 +50,14 @@ public sealed partial class ServiceBuilder
         return maxConcurrent is { } max ? batchJob.Change(spec => spec.ReplicatedJob.MaxConcurrent = (ulong)max) : batchJob;
     }
 
-    /// <summary>
-    /// Creates a batch job that runs one task to its completion on each suitable node. Each change of a batch job starts it again.
-    /// </summary>
+    /// <summary>Creates a batch job that runs one task to completion on every eligible node. Updating the job runs it again.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
-    /// <returns>A builder. Define the work next, for example with <see cref="Image"/>.</returns>
+    /// <returns>A new builder. Next, specify what to run, for example with <see cref="Image"/>.</returns>
     public static ServiceBuilder GlobalBatchJob(string name) => Create(name).Mode("global-job");
 
-    /// <summary>Creates a builder that changes an existing spec. Settings that the builder does not know stay the same.</summary>
-    /// <param name="spec">The spec. It does not change.</param>
-    /// <returns>A builder with a copy of the spec.</returns>
+    /// <summary>Creates a builder from an existing spec, preserving any settings that the builder does not expose.</summary>
+    /// <param name="spec">The spec to copy.</param>
+    /// <returns>A builder that works on a copy of the spec.</returns>
     public static ServiceBuilder From(ServiceSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);
@@ -68,9 +65,9 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Builds and validates the spec.</summary>
-    /// <returns>A new message. Later changes of this builder do not change it.</returns>
+    /// <returns>A new spec, unaffected by later changes to this builder.</returns>
     /// <exception cref="SwarmException">
-    /// A setting is missing or invalid. <see cref="SwarmException.Reason"/> is the id of a rule in <see cref="SpecRules"/>.
+    /// A setting is missing or invalid. <see cref="SwarmException.Reason"/> identifies the violated rule in <see cref="SpecRules"/>.
     /// </exception>
     public ServiceSpec Build()
     {
@@ -81,8 +78,8 @@ public sealed partial class ServiceBuilder
         return spec;
     }
 
-    /// <summary>Changes the message directly. Use this method for settings that have no other method.</summary>
-    /// <param name="change">Changes the message in place.</param>
+    /// <summary>Modifies the underlying spec directly, for settings that the builder does not expose.</summary>
+    /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Change(Action<ServiceSpec> change)
     {
@@ -91,13 +88,13 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Sets the mode by its name in Docker's flags and in Compose files.</summary>
-    /// <param name="mode">replicated, global, replicated-job or global-job. Null and an empty text mean replicated.</param>
-    /// <param name="replicas">
-    /// The number of tasks. All tasks of a batch job can run at the same time. The global modes ignore this number.
+    /// <summary>Sets the service mode, using the names from the Docker CLI and Compose files.</summary>
+    /// <param name="mode">
+    /// <c>replicated</c> (the default if null or empty), <c>global</c>, <c>replicated-job</c> or <c>global-job</c>.
     /// </param>
+    /// <param name="replicas">The number of tasks, all of which may run concurrently in a batch job. Ignored in the global modes.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentException">The mode has another name.</exception>
+    /// <exception cref="ArgumentException">The mode is unknown.</exception>
     public ServiceBuilder Mode(string? mode, ulong replicas = 1) =>
         Change(
             mode switch
@@ -111,10 +108,10 @@ public sealed partial class ServiceBuilder
             }
         );
 
-    /// <summary>Sets the number of tasks of a replicated service. The service no longer scales by itself.</summary>
-    /// <param name="replicas">The number. Must not be negative.</param>
+    /// <summary>Sets a fixed replica count for a replicated service and disables autoscaling.</summary>
+    /// <param name="replicas">The number of tasks.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
+    /// <exception cref="ArgumentOutOfRangeException"><c>replicas</c> is negative.</exception>
     /// <exception cref="InvalidOperationException">The service is not replicated.</exception>
     public ServiceBuilder Replicas(int replicas)
     {
@@ -126,23 +123,25 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Lets a replicated service scale by itself. <see cref="ScaleOn"/> sets the targets. The default is <c>cpu=80%</c>.</summary>
-    /// <param name="min">The minimum number of tasks. With 0, a service without clients stops.</param>
-    /// <param name="max">The maximum number of tasks: at least 1, and at least the minimum.</param>
+    /// <summary>
+    /// Enables autoscaling for a replicated service. The default target is <c>cpu=80%</c>; use <see cref="ScaleOn"/> to change it.
+    /// </summary>
+    /// <param name="min">The minimum number of tasks. Use 0 to scale to zero when there are no clients.</param>
+    /// <param name="max">The maximum number of tasks. Must be positive and no less than the minimum.</param>
     /// <returns>This builder.</returns>
     /// <remarks>
-    /// This method throws no exception. <see cref="Build"/> throws a <see cref="SwarmException"/> if the range is not valid, if the service is
-    /// not replicated, or if nothing can start the service after it has scaled to 0.
+    /// Validation is deferred to <see cref="Build"/>, which throws <see cref="SwarmException"/> if the range is invalid, the service is not
+    /// replicated, or nothing could wake the service after it scales to zero.
     /// </remarks>
     public ServiceBuilder Replicas(int min, int max) => Label(ScalingSettings.ReplicasLabel, FormattableString.Invariant($"{min}..{max}"));
 
-    /// <summary>Sets the load that each task should have, for a service with a range of replicas. The target that needs the most tasks decides.</summary>
-    /// <param name="targets">For example <c>cpu=70%</c>, <c>memory=512m</c>, <c>connections=100</c> or <c>metric=queue:50</c>.</param>
+    /// <summary>Sets the per-task load targets for an autoscaled service. The target that requires the most tasks wins.</summary>
+    /// <param name="targets">Targets such as <c>cpu=70%</c>, <c>memory=512m</c>, <c>connections=100</c> or <c>metric=queue:50</c>.</param>
     /// <returns>This builder.</returns>
     /// <remarks>
-    /// <see cref="Build"/> checks the targets. It throws a <see cref="SwarmException"/> if a target is not valid, if two targets have the same
-    /// source, or if there are more than 8. It also rejects a share of memory without a reservation or a limit, and connections that nodes
-    /// cannot count.
+    /// <see cref="Build"/> throws <see cref="SwarmException"/> if a target is invalid, two targets share a source, or there are more than
+    /// 8. It also rejects a memory percentage without a reservation or limit, and a connection target when nodes cannot count the service's
+    /// connections.
     /// </remarks>
     /// <exception cref="ArgumentNullException"><paramref name="targets"/> is null.</exception>
     public ServiceBuilder ScaleOn(params string[] targets)
@@ -151,7 +150,7 @@ public sealed partial class ServiceBuilder
         return Label(ScalingSettings.OnLabel, string.Join(',', targets));
     }
 
-    /// <summary>Sets a label of the service.</summary>
+    /// <summary>Sets a service label.</summary>
     /// <param name="name">The name of the label.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
@@ -161,17 +160,17 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Runs containers with an image.</summary>
+    /// <summary>Runs each task as a container from the specified image.</summary>
     /// <param name="image">The image, for example <c>nginx:alpine</c>.</param>
-    /// <returns>This builder. <see cref="Container"/> sets more options.</returns>
+    /// <returns>This builder. Use <see cref="Container"/> for more options.</returns>
     public ServiceBuilder Image(string image)
     {
         ArgumentNullException.ThrowIfNull(image);
         return Container(container => container.Image(image));
     }
 
-    /// <summary>Runs containers, and sets their options. The container keeps its other options.</summary>
-    /// <param name="configure">Sets the options.</param>
+    /// <summary>Runs each task as a container and configures it, preserving options already set.</summary>
+    /// <param name="configure">A callback that configures the container.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Container(Action<ContainerBuilder> configure)
     {
@@ -180,14 +179,14 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Runs processes of the operating system.</summary>
-    /// <param name="command">The path of the program on the nodes. A name without a slash is searched in the PATH of the node.</param>
-    /// <param name="arguments">The arguments of the program. No shell is used.</param>
-    /// <returns>This builder. The other overload sets more options.</returns>
+    /// <summary>Runs each task as an operating system process.</summary>
+    /// <param name="command">The executable's path on the nodes. A name without a slash is resolved using the node's PATH.</param>
+    /// <param name="arguments">The command-line arguments, which are not interpreted by a shell.</param>
+    /// <returns>This builder. Use the other overload for more options.</returns>
     public ServiceBuilder Process(string command, params string[] arguments) => Process(process => process.Command(command, arguments));
 
-    /// <summary>Runs processes of the operating system, and sets their options. The process keeps its other options.</summary>
-    /// <param name="configure">Sets the options.</param>
+    /// <summary>Runs each task as an operating system process and configures it, preserving options already set.</summary>
+    /// <param name="configure">A callback that configures the process.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Process(Action<ProcessBuilder> configure)
     {
@@ -196,14 +195,14 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Runs C# code inside the applications of the nodes.</summary>
-    /// <param name="name">The name under which the applications have registered the work.</param>
-    /// <param name="arguments">The arguments of the work.</param>
-    /// <returns>This builder. The other overload sets more options.</returns>
+    /// <summary>Runs each task as C# code inside the node's host application.</summary>
+    /// <param name="name">The name that the application registered the work under.</param>
+    /// <param name="arguments">The arguments to pass to the work.</param>
+    /// <returns>This builder. Use the other overload for more options.</returns>
     public ServiceBuilder Work(string name, params string[] arguments) => Work(work => work.Name(name).Arguments(arguments));
 
-    /// <summary>Runs C# code inside the applications of the nodes, and sets its options. The work keeps its other options.</summary>
-    /// <param name="configure">Sets the options.</param>
+    /// <summary>Runs each task as C# code inside the node's host application and configures it, preserving options already set.</summary>
+    /// <param name="configure">A callback that configures the work.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Work(Action<WorkBuilder> configure)
     {
@@ -212,9 +211,9 @@ public sealed partial class ServiceBuilder
         return this;
     }
 
-    /// <summary>Runs tasks of your own executor.</summary>
-    /// <param name="name">The runtime name of the executor, for example <c>folder</c>. At least 3 characters.</param>
-    /// <param name="payload">What a task does, for example a <see cref="StringValue"/>. The executor unpacks this message.</param>
+    /// <summary>Runs tasks with a custom executor.</summary>
+    /// <param name="name">The executor's runtime name, such as <c>folder</c>. Must be at least 3 characters long.</param>
+    /// <param name="payload">A message that tells the executor what to run, such as a <see cref="StringValue"/>.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder Runtime(string name, IMessage payload)
     {

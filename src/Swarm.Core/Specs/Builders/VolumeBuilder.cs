@@ -6,10 +6,7 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
 namespace Swarm.Core;
 
-/// <summary>
-/// Builds the spec of a cluster volume. You can use a builder wherever a
-/// <see cref="VolumeSpec"/> is required. Not thread-safe.
-/// </summary>
+/// <summary>Builds a cluster volume spec. The builder converts implicitly to <see cref="VolumeSpec"/>. Not thread-safe.</summary>
 /// <example><c>VolumeBuilder.Create("data", driver: "nfs").Size("10g").AllNodes()</c></example>
 public sealed class VolumeBuilder
 {
@@ -20,10 +17,10 @@ public sealed class VolumeBuilder
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
     public static implicit operator VolumeSpec(VolumeBuilder builder) => builder.Build();
 
-    /// <summary>Creates a volume. A storage plugin provides it, and tasks on all nodes with this plugin can use it.</summary>
+    /// <summary>Defines a volume backed by a storage plugin. Tasks can use it on any node that has the plugin.</summary>
     /// <param name="name">The name: up to 64 letters, digits, '-', '_' and '.'.</param>
     /// <param name="driver">The name of the storage plugin.</param>
-    /// <returns>A builder. Without further settings, only one task at a time can use the volume, as a file system.</returns>
+    /// <returns>A new builder. By default, the volume is mounted as a file system by one task at a time.</returns>
     public static VolumeBuilder Create(string name, string driver)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -39,9 +36,9 @@ public sealed class VolumeBuilder
     }
 
     /// <summary>Builds and validates the spec.</summary>
-    /// <returns>A new message. Later changes of this builder do not change it.</returns>
+    /// <returns>A new spec, unaffected by later changes to this builder.</returns>
     /// <exception cref="SwarmException">
-    /// A setting is not valid. <see cref="SwarmException.Reason"/> is the id of a rule in <see cref="SpecRules"/>.
+    /// A setting is invalid. <see cref="SwarmException.Reason"/> identifies the violated rule in <see cref="SpecRules"/>.
     /// </exception>
     public VolumeSpec Build()
     {
@@ -50,8 +47,8 @@ public sealed class VolumeBuilder
         return spec;
     }
 
-    /// <summary>Changes the message directly. Use this method for settings that have no other method.</summary>
-    /// <param name="change">Changes the message in place.</param>
+    /// <summary>Modifies the underlying spec directly, for settings that the builder does not expose.</summary>
+    /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
     public VolumeBuilder Change(Action<VolumeSpec> change)
     {
@@ -68,9 +65,9 @@ public sealed class VolumeBuilder
     /// <returns>This builder.</returns>
     public VolumeBuilder AllNodes() => Access(Scope.MultiNode, Sharing.All);
 
-    /// <summary>Sets who can use the volume at the same time.</summary>
-    /// <param name="scope">The nodes.</param>
-    /// <param name="sharing">The tasks.</param>
+    /// <summary>Sets the volume's access mode.</summary>
+    /// <param name="scope">Whether one or multiple nodes can use the volume at a time.</param>
+    /// <param name="sharing">How tasks may share the volume.</param>
     /// <returns>This builder.</returns>
     public VolumeBuilder Access(Scope scope, Sharing sharing) =>
         Change(spec =>
@@ -81,28 +78,28 @@ public sealed class VolumeBuilder
         });
 
     /// <summary>Sets the size of the volume.</summary>
-    /// <param name="min">The minimum, for example <c>10g</c>.</param>
-    /// <param name="max">The limit. Default: no limit.</param>
+    /// <param name="min">The minimum size, for example <c>10g</c>.</param>
+    /// <param name="max">The maximum size. By default, there is no limit.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: a text is not a number of bytes.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: a size is invalid.</exception>
     public VolumeBuilder Size(string min, string? max = null)
     {
         var range = new CapacityRange { RequiredBytes = SpecText.ParseBytes(min), LimitBytes = max is null ? 0 : SpecText.ParseBytes(max) };
         return Change(spec => spec.CapacityRange = range);
     }
 
-    /// <summary>Adds the volume to a group. Tasks can request any volume of a group with <c>group:NAME</c>.</summary>
+    /// <summary>Adds the volume to a group. Tasks can request any volume in the group with <c>group:NAME</c>.</summary>
     /// <param name="group">The group: up to 64 letters, digits, '-', '_' and '.'.</param>
     /// <returns>This builder.</returns>
     public VolumeBuilder Group(string group) => Change(spec => spec.Group = group);
 
-    /// <summary>Sets an option of the storage plugin.</summary>
+    /// <summary>Sets a storage plugin option.</summary>
     /// <param name="name">The name of the option.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
     public VolumeBuilder Option(string name, string value) => Change(spec => (spec.Driver ??= new Driver()).Options[name] = value);
 
-    /// <summary>Sets a label of the volume.</summary>
+    /// <summary>Sets a volume label.</summary>
     /// <param name="name">The name of the label.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>

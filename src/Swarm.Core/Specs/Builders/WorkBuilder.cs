@@ -6,7 +6,7 @@ using Swarm.Api.Ext;
 namespace Swarm.Core;
 
 /// <summary>
-/// Sets the options of work inside applications. <see cref="ServiceBuilder.Work(Action{WorkBuilder})"/> creates it. Not thread-safe.
+/// Configures in-process work. Obtain an instance through <see cref="ServiceBuilder.Work(Action{WorkBuilder})"/>. Not thread-safe.
 /// </summary>
 public sealed class WorkBuilder
 {
@@ -19,8 +19,8 @@ public sealed class WorkBuilder
         _task = task;
     }
 
-    /// <summary>Sets the name of the work.</summary>
-    /// <param name="name">The name under which the applications have registered the work.</param>
+    /// <summary>Selects the work to run.</summary>
+    /// <param name="name">The name that the application registered the work under.</param>
     /// <returns>This builder.</returns>
     public WorkBuilder Name(string name)
     {
@@ -28,8 +28,8 @@ public sealed class WorkBuilder
         return this;
     }
 
-    /// <summary>Sets the arguments of the work.</summary>
-    /// <param name="arguments">The arguments. They replace the existing arguments.</param>
+    /// <summary>Sets the arguments to pass to the work.</summary>
+    /// <param name="arguments">The arguments, which replace any existing ones.</param>
     /// <returns>This builder.</returns>
     public WorkBuilder Arguments(params string[] arguments)
     {
@@ -38,8 +38,8 @@ public sealed class WorkBuilder
         return this;
     }
 
-    /// <summary>Sets a value in the configuration of the work. It overrides the configuration of the application.</summary>
-    /// <param name="name">The name of the value, for example <c>Queue:Name</c>.</param>
+    /// <summary>Sets a configuration value for the work, overriding the application's configuration.</summary>
+    /// <param name="name">The configuration key, for example <c>Queue:Name</c>.</param>
     /// <returns>This builder.</returns>
     public WorkBuilder Setting(string name, string value)
     {
@@ -47,8 +47,8 @@ public sealed class WorkBuilder
         return this;
     }
 
-    /// <summary>Sets the time that the work has to end after a stop request.</summary>
-    /// <param name="time">The time, from 0 to 1 day. Default: the setting of the node's executor, which is 10 s by default.</param>
+    /// <summary>Sets how long the work has to finish after it is asked to stop.</summary>
+    /// <param name="time">A duration from zero to 1 day. If unset, the executor's setting applies, which defaults to 10 seconds.</param>
     /// <returns>This builder.</returns>
     public WorkBuilder StopGracePeriod(TimeSpan time)
     {
@@ -57,7 +57,7 @@ public sealed class WorkBuilder
     }
 
     /// <summary>Gives the work access to a secret.</summary>
-    /// <param name="name">The name or id of the secret.</param>
+    /// <param name="name">The secret's name or ID.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public WorkBuilder Secret(string name)
@@ -67,7 +67,7 @@ public sealed class WorkBuilder
     }
 
     /// <summary>Gives the work access to a config.</summary>
-    /// <param name="name">The name or id of the config.</param>
+    /// <param name="name">The config's name or ID.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public WorkBuilder Config(string name)
@@ -76,8 +76,8 @@ public sealed class WorkBuilder
         return this;
     }
 
-    /// <summary>Gives the work a cluster volume. <c>InProcessTaskContext.GetVolumePath</c> returns its path.</summary>
-    /// <param name="name">The name of the volume, or <c>group:NAME</c> for any volume of a group.</param>
+    /// <summary>Gives the work access to a cluster volume. Use <c>InProcessTaskContext.GetVolumePath</c> to get its path.</summary>
+    /// <param name="name">The volume name, or <c>group:NAME</c> for any volume in a group.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is empty.</exception>
     public WorkBuilder ClusterVolume(string name)

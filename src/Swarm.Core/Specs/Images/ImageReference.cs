@@ -5,23 +5,23 @@ using System.Text.RegularExpressions;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// The parts of an image reference: [REGISTRY[:PORT]/]REPOSITORY[:TAG][@ALGORITHM:HEX]. The grammar comes from the package "reference" of the
-/// distribution project. Clients only need the parts (<see cref="Parse"/>). Managers check the grammar (<see cref="IsValid"/>). Nodes also
-/// check what an engine can pull (<see cref="FindProblem"/>).
+/// A parsed image reference, [REGISTRY[:PORT]/]REPOSITORY[:TAG][@ALGORITHM:HEX], following the grammar of the distribution project's
+/// "reference" package. Clients only split a reference (<see cref="Parse"/>), managers validate its grammar (<see cref="IsValid"/>), and
+/// nodes also check that an engine can pull it (<see cref="FindProblem"/>).
 /// </summary>
-/// <param name="Registry">For example docker.io, which is the default, or localhost:5000.</param>
-/// <param name="Repository">For example library/busybox. In docker.io, a name with one part belongs to library/.</param>
-/// <param name="Tag">The tag. Null only if there is a digest: otherwise the default is latest.</param>
-/// <param name="Digest">For example sha256:…. Null if there is none.</param>
+/// <param name="Registry">The registry, such as localhost:5000. The default is docker.io.</param>
+/// <param name="Repository">The repository, such as library/busybox. On docker.io, single-segment names get the library/ prefix.</param>
+/// <param name="Tag">The tag. If omitted, it is null when there is a digest and <c>latest</c> otherwise.</param>
+/// <param name="Digest">The digest, such as sha256:…, or null if there is none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed partial record ImageReference(string Registry, string Repository, string? Tag, string? Digest)
 {
-    /// <summary>The registry of names that contain no registry.</summary>
+    /// <summary>The registry used when a reference does not specify one.</summary>
     public const string DefaultRegistry = "docker.io";
 
     /// <summary>
-    /// The registry name for images that exist only on nodes, as in <c>localhost/web:1.4</c>. If a node has such an image, it uses the
-    /// image without asking a registry. So nobody can replace the image through a registry, and tasks start faster.
+    /// The registry name for images that exist only on nodes, as in <c>localhost/web:1.4</c>. A node that has such an image uses it without
+    /// contacting a registry, which speeds up startup and prevents a registry from substituting another image.
     /// </summary>
     public const string LocalRegistry = "localhost";
 
@@ -33,10 +33,10 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     /// <summary>Gets the tag, or <c>latest</c> if there is none.</summary>
     public string TagOrDefault => Tag ?? DefaultTag;
 
-    /// <summary>The short form with tag and digest. Containers are created with this form.</summary>
+    /// <summary>Gets the short form, including tag and digest, that is used to create containers.</summary>
     public string Familiar => FamiliarName + Suffix;
 
-    /// <summary>The complete form.</summary>
+    /// <summary>Gets the fully qualified form.</summary>
     public string Canonical => $"{Registry}/{Repository}{Suffix}";
 
     /// <summary>The version to pull: the digest, or the tag if there is no digest.</summary>
@@ -57,18 +57,20 @@ public sealed partial record ImageReference(string Registry, string Repository, 
 
     private string Suffix => (Tag is null ? "" : ":" + Tag) + (Digest is null ? "" : "@" + Digest);
 
-    /// <summary>Finds the parts of a reference. It does not check their characters.</summary>
+    /// <summary>Splits a reference into its components without validating their characters.</summary>
     /// <exception cref="SwarmException">The name or the tag is empty.</exception>
     public static ImageReference Parse(string text)
     {
         ImageReference image = Split(text, out string name);
         SpecRules.ImageForm.Require(name.Length > 0 && image.Tag is not "", text);
 
-        // A text that ends with "@" counts as a reference without a digest.
+        // Treat a trailing "@" as no digest.
         return image.Digest is "" ? image with { Tag = image.TagOrDefault, Digest = null } : image;
     }
 
-    /// <summary>Checks the grammar. A digest can have any algorithm. An image id of 64 hexadecimal digits is not valid.</summary>
+    /// <summary>
+    /// Validates a reference's grammar. Any digest algorithm is accepted, but a bare 64-digit hexadecimal image ID is not.
+    /// </summary>
     internal static bool IsValid(string text)
     {
         if (text.Length > MaxText)
@@ -82,7 +84,7 @@ public sealed partial record ImageReference(string Registry, string Repository, 
             && image.FindNameProblem(text) is null;
     }
 
-    /// <summary>Says why an engine cannot use a reference. Null if it can.</summary>
+    /// <summary>Explains why an engine cannot use a reference, or returns null if it can.</summary>
     public static string? FindProblem(string text)
     {
         if (text.Length > MaxText)
@@ -120,7 +122,7 @@ public sealed partial record ImageReference(string Registry, string Repository, 
         return string.Equals(Split(first, out _).Registry, Split(second, out _).Registry, StringComparison.OrdinalIgnoreCase);
     }
 
-    // The name is the text without its tag and its digest.
+    // "name" receives the reference without its tag and digest.
     private static ImageReference Split(string text, out string name)
     {
         name = text;
@@ -135,7 +137,7 @@ public sealed partial record ImageReference(string Registry, string Repository, 
             digest = text[(at + 1)..];
         }
 
-        // A colon before the last slash belongs to the port of the registry.
+        // A colon before the last slash introduces the registry port, not a tag.
         int colon = name.LastIndexOf(':');
         if (colon > name.LastIndexOf('/'))
         {
@@ -143,7 +145,7 @@ public sealed partial record ImageReference(string Registry, string Repository, 
             name = name[..colon];
         }
 
-        // The first part is a registry only if it looks like one. Example: "a/b" is a repository of docker.io, but "a.b/c" is not.
+        // The first segment is a registry only if it looks like a host name: "a/b" is on docker.io, but "a.b/c" is not.
         int slash = name.IndexOf('/', StringComparison.Ordinal);
         string first = slash < 0 ? "" : name[..slash];
         bool isRegistry = first == LocalRegistry || first.AsSpan().ContainsAny('.', ':') || first.AsSpan().ContainsAnyInRange('A', 'Z');

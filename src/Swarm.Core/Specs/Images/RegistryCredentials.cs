@@ -9,32 +9,29 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// The credentials with which nodes pull an image. A service contains them in <see cref="ContainerSpec.Types.PullOptions"/>, in the format
-/// of Docker. Immutable.
+/// The credentials that nodes use to pull an image, stored in Docker's format in <see cref="ContainerSpec.Types.PullOptions"/>. Immutable.
 /// </summary>
 public sealed record RegistryCredentials
 {
-    /// <summary>Gets the name of the user. Empty for an identity token.</summary>
+    /// <summary>Gets the user name, which is empty when an identity token is used.</summary>
     public string Username { get; init; } = "";
 
-    /// <summary>Gets the password or the access token of the user.</summary>
+    /// <summary>Gets the user's password or access token.</summary>
     public string Password { get; init; } = "";
 
-    /// <summary>Gets the identity token, which some registries use instead of a password. Default: empty.</summary>
+    /// <summary>Gets the optional identity token, which some registries use instead of a password.</summary>
     public string IdentityToken { get; init; } = "";
 
-    /// <summary>Gets the token for the registry itself, which some clients create. Default: empty.</summary>
+    /// <summary>Gets the optional registry access token that some clients supply.</summary>
     public string RegistryToken { get; init; } = "";
 
-    /// <summary>Gets the address of the registry, for example <c>registry.example.com</c>. Default: empty.</summary>
+    /// <summary>Gets the optional registry address, for example <c>registry.example.com</c>.</summary>
     public string ServerAddress { get; init; } = "";
 
-    /// <summary>Decodes credentials from the spec of a service.</summary>
-    /// <param name="text">JSON in base64, with the standard or the URL alphabet.</param>
-    /// <exception cref="SwarmException">
-    /// InvalidArgument: the text has another format. The message does not contain it.
-    /// </exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Decodes credentials from a service spec.</summary>
+    /// <param name="text">JSON encoded as standard or URL-safe base64.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the value is malformed. The message does not include the value.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static RegistryCredentials Decode(string text)
     {
@@ -45,7 +42,7 @@ public sealed record RegistryCredentials
             using JsonDocument document = JsonDocument.Parse(json);
             JsonElement root = document.RootElement;
 
-            // Docker's configuration file has the name and the password in one field. Some clients send it unchanged.
+            // Docker's config file combines the user name and password in "auth", which some clients send as is.
             string auth = Read(root, "username").Length > 0 ? "" : Read(root, "auth").Replace('+', '-').Replace('/', '_');
             string[] login = [.. Encoding.UTF8.GetString(Base64Url.DecodeFromChars(auth)).Split(':', 2), ""];
             return new RegistryCredentials
@@ -63,8 +60,8 @@ public sealed record RegistryCredentials
         }
     }
 
-    /// <summary>Encodes the credentials for the spec of a service.</summary>
-    /// <returns>JSON in base64, with the URL alphabet.</returns>
+    /// <summary>Encodes the credentials for use in a service spec.</summary>
+    /// <returns>JSON encoded as URL-safe base64.</returns>
     public string Encode()
     {
         using var json = new MemoryStream();
@@ -90,13 +87,13 @@ public sealed record RegistryCredentials
             writer.WriteEndObject();
         }
 
-        // Docker's engines expect the padding.
+        // Docker Engine requires padding.
         string text = Base64Url.EncodeToString(json.ToArray());
         return text.PadRight((text.Length + 3) / 4 * 4, '=');
     }
 
-    /// <summary>Returns the name of the user and the registry, without the password.</summary>
-    /// <returns>The text.</returns>
+    /// <summary>Returns the user name and registry, omitting the password.</summary>
+    /// <returns>A string of the form <c>user@registry</c>.</returns>
     public override string ToString() => $"{(Username.Length > 0 ? Username : "token")}@{ServerAddress}";
 
     private static string Read(JsonElement root, string name) =>

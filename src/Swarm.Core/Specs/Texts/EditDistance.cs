@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Core;
 
-/// <summary>Compares names, to suggest the right one after a spelling mistake. Thread-safe.</summary>
+/// <summary>Measures string similarity for "did you mean" suggestions. Thread-safe.</summary>
 internal static class EditDistance
 {
     /// <summary>
-    /// Gets the number of missing, additional, wrong and exchanged characters between two texts (optimal string alignment distance).
+    /// Counts the insertions, deletions, substitutions and transpositions between two strings (optimal string alignment distance).
     /// </summary>
-    /// <param name="first">A text.</param>
-    /// <param name="second">Another text.</param>
-    /// <returns>0 for equal texts. At most the length of the longer text.</returns>
+    /// <param name="first">The first string.</param>
+    /// <param name="second">The second string.</param>
+    /// <returns>A value from 0, for equal strings, up to the length of the longer string.</returns>
     internal static int Between(string first, string second)
     {
         int[] beforeLast = [],

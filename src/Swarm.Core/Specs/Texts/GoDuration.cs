@@ -25,18 +25,18 @@ public static class GoDuration
     ];
 
     /// <summary>Parses a duration.</summary>
-    /// <param name="text">An optional sign, then numbers with units, for example "1h30m" or "-1.5s". "0" needs no unit.</param>
+    /// <param name="text">An optional sign followed by numbers with units, such as "1h30m" or "-1.5s". "0" needs no unit.</param>
     /// <returns>The duration.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the text is not a duration.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the value is not a valid duration.</exception>
     public static TimeSpan Parse(string text)
     {
         TextRules.Duration.Require(TryParse(text, out TimeSpan duration));
         return duration;
     }
 
-    /// <summary>Parses a duration.</summary>
-    /// <param name="text">An optional sign, then numbers with units, for example "1h30m" or "-1.5s". "0" needs no unit.</param>
-    /// <returns>False if the text is not a duration.</returns>
+    /// <summary>Tries to parse a duration.</summary>
+    /// <param name="text">An optional sign followed by numbers with units, such as "1h30m" or "-1.5s". "0" needs no unit.</param>
+    /// <returns>True if the value is a valid duration.</returns>
     public static bool TryParse(string text, out TimeSpan duration)
     {
         duration = TimeSpan.Zero;
@@ -69,7 +69,7 @@ public static class GoDuration
     }
 
     /// <summary>Formats a duration with its largest unit and all smaller units down to seconds.</summary>
-    /// <returns>The text, for example 2160h0m0s.</returns>
+    /// <returns>A string such as <c>2160h0m0s</c>.</returns>
     public static string Format(TimeSpan duration)
     {
         if (duration == TimeSpan.Zero)
@@ -107,8 +107,8 @@ public static class GoDuration
         return result.Append(Number(seconds)).Append('s').ToString();
     }
 
-    /// <summary>Converts a duration to its form in a spec. Null stays null.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Converts a duration to its protobuf form, preserving null.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static Duration? ToMessage(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
 

@@ -4,11 +4,11 @@ using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 
 namespace Swarm.Core;
 
-/// <summary>Parses mounts in the long format of Docker: type=volume,source=data,target=/data.</summary>
+/// <summary>Parses mounts in Docker's long syntax: type=volume,source=data,target=/data.</summary>
 internal static class MountText
 {
     /// <summary>Parses a mount.</summary>
-    /// <param name="text">The fields as KEY=VALUE, separated by commas. Quotes protect a comma in a field.</param>
+    /// <param name="text">Comma-separated KEY=VALUE fields. Quote a field to include a comma.</param>
     public static Mount Parse(string text)
     {
         var mount = new Mount { Type = Mount.Types.Type.Volume };
@@ -34,7 +34,7 @@ internal static class MountText
                 mount.Type = type;
                 return true;
             case "source" or "src":
-                // As in Docker, ./data is a path on the machine of the user.
+                // As in Docker, a relative path such as ./data is resolved on the client machine.
                 mount.Source = value.StartsWith('.') ? Path.GetFullPath(value) : value;
                 return true;
             case "target" or "dst" or "destination":

@@ -7,12 +7,12 @@ namespace Swarm.Core;
 /// A published port together with the options that SwarmKit's API has no fields for. Thread-safe as long as the port is not modified.
 /// </summary>
 /// <param name="Port">The port.</param>
-/// <param name="Options">The options. A label of the service contains them.</param>
+/// <param name="Options">The options, which are stored in a service label.</param>
 public sealed record PortPublication(PortConfig Port, PublishOptions Options)
 {
-    /// <summary>Removes all publications of a target port from a service.</summary>
-    /// <param name="spec">The spec of the service. It changes.</param>
-    /// <param name="targetPort">The port of the tasks.</param>
+    /// <summary>Removes all of a service's mappings to a target port.</summary>
+    /// <param name="spec">The service spec to modify.</param>
+    /// <param name="targetPort">The port that the tasks listen on.</param>
     /// <returns>False if the service does not publish this port.</returns>
     public static bool Remove(ServiceSpec spec, uint targetPort, PortConfig.Types.Protocol protocol)
     {
@@ -27,15 +27,15 @@ public sealed record PortPublication(PortConfig Port, PublishOptions Options)
         return removed.Length > 0;
     }
 
-    /// <summary>Adds the port to a service. All publications of the same target port share their options.</summary>
-    /// <param name="spec">The spec of the service. It changes.</param>
-    /// <exception cref="SwarmException">The service publishes the same target port with other options.</exception>
+    /// <summary>Adds the port to a service. Mappings to the same target port must use the same options.</summary>
+    /// <param name="spec">The service spec to modify.</param>
+    /// <exception cref="SwarmException">The target port is already published with different options.</exception>
     public void AddTo(ServiceSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);
         PortConfig? shared = spec.Endpoint?.Ports.FirstOrDefault(p => p.TargetPort == Port.TargetPort && p.Protocol == Port.Protocol);
 
-        // One label contains the options. Without this check, the new options would also open or close the existing port.
+        // Both mappings share one label, so different options would silently change who can reach the existing port.
         TextRules.PublishOptionsShared.Require(shared is null || PublishOptions.Get(spec.Annotations, shared) == Options, Port.TargetPort);
         (spec.Endpoint ??= new EndpointSpec()).Ports.Add(Port.Clone());
         string options = Options.ToString();
@@ -45,9 +45,9 @@ public sealed record PortPublication(PortConfig Port, PublishOptions Options)
         }
     }
 
-    /// <summary>Adds the port to a service, and removes the existing publication with the same published port and protocol.</summary>
-    /// <param name="spec">The spec of the service. It changes.</param>
-    /// <exception cref="SwarmException">The service publishes the same target port with other options.</exception>
+    /// <summary>Adds the port to a service, replacing any mapping with the same published port and protocol.</summary>
+    /// <param name="spec">The service spec to modify.</param>
+    /// <exception cref="SwarmException">The target port is already published with different options.</exception>
     public void ReplaceIn(ServiceSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);

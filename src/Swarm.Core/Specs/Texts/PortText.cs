@@ -9,9 +9,9 @@ internal static class PortText
 {
     /// <summary>Parses ports.</summary>
     /// <param name="text">
-    /// Ports, separated by commas. If fields are separated by commas instead of semicolons, as in Docker, the text is one port.
+    /// Comma-separated ports whose fields are separated by semicolons, or a single port with Docker-style comma-separated fields.
     /// </param>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <exception cref="SwarmException">The syntax is invalid. See <see cref="TextRules"/> for the possible reasons.</exception>
     public static IReadOnlyList<PortConfig> ParseAll(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -21,8 +21,8 @@ internal static class PortText
     }
 
     /// <summary>Parses a port.</summary>
-    /// <param name="text">One port. Its fields are separated by commas or semicolons.</param>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <param name="text">A single port, with fields separated by commas or semicolons.</param>
+    /// <exception cref="SwarmException">The syntax is invalid. See <see cref="TextRules"/> for the possible reasons.</exception>
     public static PortConfig Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);

@@ -6,7 +6,7 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Core;
 
-/// <summary>Parses published ports in the formats of Docker. Thread-safe.</summary>
+/// <summary>Parses published ports in Docker's short and long syntax. Thread-safe.</summary>
 /// <remarks>
 /// <para>The short format is <c>[ADDRESS:][PUBLISHED:]TARGET[/PROTOCOL]</c>, for example <c>30000:80</c> or <c>10.0.0.5:30053:53/udp</c>.
 /// Ports can be ranges, for example <c>30000-30002:80-82</c>. More fields can follow, for example <c>30000:80,local=true</c>.</para>
@@ -15,9 +15,9 @@ namespace Swarm.Core;
 internal static class PublishText
 {
     /// <summary>Parses ports.</summary>
-    /// <param name="text">One port, or one range of ports. Without a published port, the cluster selects a free port.</param>
-    /// <returns>The ports. Default: TCP, published on all nodes.</returns>
-    /// <exception cref="SwarmException">The text has another format. <see cref="TextRules"/> contains the reasons.</exception>
+    /// <param name="text">A port or port range. If the published port is omitted, the cluster picks a free one.</param>
+    /// <returns>The ports, which default to TCP and ingress mode.</returns>
+    /// <exception cref="SwarmException">The syntax is invalid. See <see cref="TextRules"/> for the possible reasons.</exception>
     public static IReadOnlyList<PortPublication> Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -51,7 +51,7 @@ internal static class PublishText
             text = text[..slash];
         }
 
-        // An IPv6 address contains colons, so the text is read from its end.
+        // Parse from the right, because IPv6 addresses contain colons.
         int target = text.LastIndexOf(':');
         Read("target", text[(target + 1)..], fields);
         if (target < 0)

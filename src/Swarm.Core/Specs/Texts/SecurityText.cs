@@ -7,11 +7,11 @@ using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
 namespace Swarm.Core;
 
-/// <summary>Parses security options of containers. <c>docker run --security-opt</c> has the same format. Thread-safe.</summary>
+/// <summary>Parses container security options in <c>docker run --security-opt</c> syntax. Thread-safe.</summary>
 internal static class SecurityText
 {
     /// <summary>Sets one security option.</summary>
-    /// <param name="spec">The container. It is changed.</param>
+    /// <param name="spec">The container spec to modify.</param>
     /// <param name="text">
     /// <list type="bullet">
     /// <item><c>no-new-privileges</c>, or <c>no-new-privileges=false</c></item>
@@ -22,7 +22,7 @@ internal static class SecurityText
     /// </list>
     /// </param>
     /// <exception cref="SwarmException">
-    /// <see cref="TextRules.SecurityOption"/> or <see cref="TextRules.SeccompProfile"/>: the text has another format.
+    /// <see cref="TextRules.SecurityOption"/> or <see cref="TextRules.SeccompProfile"/>: the option is malformed.
     /// </exception>
     public static void Apply(ContainerSpec spec, string text)
     {
@@ -45,8 +45,8 @@ internal static class SecurityText
         spec.Privileges = privileges;
     }
 
-    /// <summary>Gets the security options of a container as texts.</summary>
-    /// <returns>The options that differ from the defaults. The text of a seccomp profile is replaced by its size.</returns>
+    /// <summary>Formats a container's security options as strings.</summary>
+    /// <returns>The non-default options. For a custom seccomp profile, only the size is shown.</returns>
     public static IEnumerable<string> Format(ContainerSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);

@@ -9,7 +9,7 @@ public static partial class SpecText
 {
     private static readonly string[] _labels = ["node.labels.", "engine.labels."];
 
-    // Docker accepts these, too. They have no effect, because tasks are always distributed over the nodes.
+    // Accepted for Docker compatibility. They have no effect, because tasks are already spread across nodes.
     private static readonly string[] _names = ["node.id", "node.hostname"];
 
     /// <summary>
@@ -50,8 +50,8 @@ public static partial class SpecText
     /// </summary>
     public static IEnumerable<string> FormatSecurityOptions(ContainerSpec spec) => SecurityText.Format(spec);
 
-    /// <summary>Converts NAME:ADDRESS to a line of a hosts file. Does not check the address.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Converts NAME:ADDRESS to a hosts file entry without validating the address.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string ToHostLine(string text)
     {
@@ -59,8 +59,8 @@ public static partial class SpecText
         return $"{parts[1]} {parts[0]}";
     }
 
-    /// <summary>Creates a generic resource that has a number. Does not check the values.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Creates a discrete generic resource without validating the arguments.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static GenericResource ToResource(string kind, long count) =>
         new()
@@ -68,14 +68,14 @@ public static partial class SpecText
             DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count },
         };
 
-    /// <summary>Creates the preference that distributes tasks over the values of a label. Does not check the label.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Creates a spread preference for a label without validating it.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static PlacementPreference ToPreference(string label) => new() { Spread = new SpreadOver { SpreadDescriptor = label } };
 
-    /// <summary>Sets what happens to the mounts below a bound path.</summary>
-    /// <returns>False if the word is unknown. It then has the effect of <c>enabled</c>.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Sets how a bind mount treats submounts.</summary>
+    /// <returns>False if the keyword is unknown, in which case it is treated as <c>enabled</c>.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool SetRecursion(Mount.Types.BindOptions options, string word)
     {

@@ -77,9 +77,9 @@ public static partial class SpecText
         where T : struct, Enum =>
         string.IsNullOrEmpty(word) ? null : Enum.Parse<T>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
 
-    /// <summary>Splits comma-separated fields. Quotes protect a comma inside a field.</summary>
-    /// <param name="text">The fields.</param>
-    /// <returns>The separate fields.</returns>
+    /// <summary>Splits comma-separated fields. Quoted fields may contain commas.</summary>
+    /// <param name="text">The string to split.</param>
+    /// <returns>The individual fields.</returns>
     /// <exception cref="SwarmException">InvalidArgument: a closing quote is missing.</exception>
     public static IReadOnlyList<string> SplitFields(string text)
     {
@@ -115,8 +115,8 @@ public static partial class SpecText
         return parts;
     }
 
-    /// <summary>Splits a command line into words, with the quotes and comments of a shell. Nothing else has a meaning.</summary>
-    /// <remarks>As in Docker, a backslash outside single quotes protects the next character, and is always removed.</remarks>
+    /// <summary>Splits a command line into words, honoring shell-style quoting and comments but no other shell syntax.</summary>
+    /// <remarks>As in Docker, a backslash outside single quotes always escapes the next character and is removed.</remarks>
     /// <param name="text">The command line.</param>
     /// <exception cref="SwarmException">InvalidArgument: a closing quote is missing.</exception>
     public static IReadOnlyList<string> SplitWords(string text)

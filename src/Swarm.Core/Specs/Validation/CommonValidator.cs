@@ -7,26 +7,26 @@ using Enum = System.Enum;
 
 namespace Swarm.Core;
 
-/// <summary>Validates values that specs of several kinds contain: names, drivers, durations and enum values.</summary>
+/// <summary>Validates values common to several kinds of spec: names, drivers, durations and enums.</summary>
 internal static class CommonValidator
 {
-    // The range of google.protobuf.Duration is about 10,000 years in both directions.
+    // google.protobuf.Duration covers about ±10,000 years.
     private const long MaxDurationSeconds = 315_576_000_000;
 
     private const int NanosPerSecond = 1_000_000_000;
 
-    // A log entry has at most 1 MiB. An update writes the old and the new spec, and up to three tasks that contain a copy of the spec.
+    // A log entry is limited to 1 MiB, and an update writes the old and new specs plus up to three tasks that each embed a copy.
     private const int MaxSpecBytes = 256 * 1024;
 
     /// <summary>Rejects a spec that is too large for a log entry.</summary>
-    /// <param name="kind">The kind of the object, for the error message.</param>
+    /// <param name="kind">The object kind to use in the error message.</param>
     public static void SpecSize(IMessage spec, string kind)
     {
         int size = spec.CalculateSize();
         SpecRules.SpecSize.Require(size <= MaxSpecBytes, kind, size, MaxSpecBytes);
     }
 
-    /// <summary>Rejects an invalid name of a service or network.</summary>
+    /// <summary>Validates a service or network name.</summary>
     public static void ServiceName(Annotations? annotations)
     {
         string name = annotations?.Name ?? "";
@@ -35,7 +35,7 @@ internal static class CommonValidator
         SpecRules.NameForm.Require(SwarmNames.IsServiceName(name));
     }
 
-    /// <summary>Rejects an invalid name of a secret or config.</summary>
+    /// <summary>Validates a secret or config name.</summary>
     public static void SecretName(Annotations? annotations)
     {
         string name = annotations?.Name ?? "";
@@ -46,10 +46,10 @@ internal static class CommonValidator
     /// <summary>Rejects a driver without a name.</summary>
     public static void Driver(Driver? driver) => SpecRules.DriverName.Require(driver is null || driver.Name.Length > 0);
 
-    /// <summary>Rejects an invalid duration.</summary>
+    /// <summary>Validates a duration and converts it to a <c>TimeSpan</c>.</summary>
     /// <param name="duration">The duration, or null.</param>
-    /// <param name="what">The name of the value, for the error message.</param>
-    /// <returns>The duration. Null if it is not set.</returns>
+    /// <param name="what">The field name to use in the error message.</param>
+    /// <returns>The duration, or null if it is not set.</returns>
     public static TimeSpan? ToTimeSpan(Duration? duration, string what)
     {
         if (duration is null)
@@ -65,8 +65,8 @@ internal static class CommonValidator
         return duration.ToTimeSpan();
     }
 
-    /// <summary>Rejects a number that is not a value of its enum.</summary>
-    /// <param name="what">The name of the value, for the error message.</param>
+    /// <summary>Rejects an undefined enum value.</summary>
+    /// <param name="what">The field name to use in the error message.</param>
     public static void Known<T>(T value, string what)
         where T : struct, Enum => SpecRules.EnumValue.Require(Enum.IsDefined(value), what, value);
 }

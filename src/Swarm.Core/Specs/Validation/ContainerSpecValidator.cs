@@ -5,11 +5,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Validates container specs, without access to the store.</summary>
+/// <summary>Validates container specs without accessing the store.</summary>
 internal static class ContainerSpecValidator
 {
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="acceptNames">True to accept secrets and configs without ids.</param>
+    /// <param name="acceptNames">Whether secrets and configs may be referenced by name alone.</param>
     public static void Validate(ContainerSpec spec, bool acceptNames)
     {
         SpecRules.ImagePresent.Require(spec.Image.Length > 0);
@@ -95,7 +95,7 @@ internal static class ContainerSpecValidator
 
     private static void Target(string kind, string name, FileTarget file, Dictionary<string, string> files)
     {
-        // Paths such as ../x are valid, as in Docker, but not paths of directories.
+        // As in Docker, paths such as ../x are allowed, but directory paths are not.
         SpecRules.SecretFileName.Require(file.Name.TrimEnd('/').Split('/')[^1] is not ("" or "." or ".."), kind);
         SpecRules.SecretTarget.Require(files.TryAdd(file.Name, name), kind, files.GetValueOrDefault(file.Name), name, file.Name);
     }

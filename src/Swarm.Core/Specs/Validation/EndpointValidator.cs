@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Core;
 
-/// <summary>Validates the published ports of one service.</summary>
+/// <summary>Validates a service's published ports.</summary>
 internal static class EndpointValidator
 {
     private const uint MaxPort = 65535;
@@ -36,8 +36,8 @@ internal static class EndpointValidator
         }
     }
 
-    /// <summary>Rejects invalid labels with more options of published ports.</summary>
-    /// <param name="annotations">The annotations of the service, or null.</param>
+    /// <summary>Validates the labels that store <c>PublishOptions</c>.</summary>
+    /// <param name="annotations">The service's annotations, or null.</param>
     public static void Labels(Annotations? annotations)
     {
         if (annotations is null)

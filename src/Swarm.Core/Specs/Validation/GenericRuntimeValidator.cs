@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Validates tasks that are not containers. For tasks of the kind "process", it also validates the payload.</summary>
+/// <summary>Validates non-container tasks, including the payload of process tasks.</summary>
 internal static class GenericRuntimeValidator
 {
     private const int MinKindLength = 3;

@@ -7,15 +7,15 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Validates network specs, without access to the store.</summary>
+/// <summary>Validates network specs without accessing the store.</summary>
 internal static class NetworkSpecValidator
 {
-    // The 576 bytes that each IPv4 host must accept (RFC 791), and the headers of the tunnel.
+    // The 576 bytes that every IPv4 host must accept (RFC 791), plus tunnel headers.
     private const int MinMtu = 626;
     private const int MaxMtu = 65_485;
     private const int MaxIpv6SubnetSize = 125;
 
-    // Each machine has only one network with the driver host: the predefined one.
+    // The host driver is omitted because only the predefined host network can use it.
     private static readonly string[] _drivers = [NetworkObjects.Overlay, NetworkObjects.Bridge, "ipvlan", "macvlan"];
 
     /// <summary>Rejects a spec that violates a rule.</summary>
@@ -87,7 +87,7 @@ internal static class NetworkSpecValidator
                 subnets.Add(subnet);
             }
 
-            // The balancer of a node has one address of each kind. So tasks in other subnets would have no connections.
+            // A node's load balancer has one address per address family, so tasks in a second subnet would get no connections.
             AddressFamily kind = subnet.BaseAddress.AddressFamily;
             bool isFirst = kinds.TryAdd(kind, config.Subnet);
             SpecRules.NetworkSubnetKinds.Require(!isOverlay || isFirst, kinds[kind], config.Subnet);

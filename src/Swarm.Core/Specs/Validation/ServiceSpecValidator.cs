@@ -4,14 +4,16 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Validates service specs, without access to the store.</summary>
+/// <summary>Validates service specs without accessing the store.</summary>
 internal static class ServiceSpecValidator
 {
-    // Each replica is at least one object in the store. Without a limit, one mistyped number fills the memory of all managers.
+    // Each replica adds at least one object to the store, so without a limit a typo could exhaust every manager's memory.
     private const ulong MaxReplicas = 1_000_000;
 
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="acceptNames">True for a client: accepts secrets and configs without ids, and time zones that this machine lacks.</param>
+    /// <param name="acceptNames">
+    /// True for client-side validation, which allows secrets and configs without IDs, and time zones unknown to this machine.
+    /// </param>
     /// <exception cref="SwarmException">The spec violates a rule. The message describes the rule.</exception>
     public static void Validate(ServiceSpec? spec, bool acceptNames)
     {

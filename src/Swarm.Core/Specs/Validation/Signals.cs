@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Core;
 
-/// <summary>Validates stop signals. The names are the signals of Linux.</summary>
+/// <summary>Validates stop signals against the Linux signal names.</summary>
 internal static class Signals
 {
     private const int MaxNumber = 64;
@@ -48,9 +48,9 @@ internal static class Signals
         "RTMAX",
     };
 
-    /// <summary>Rejects a text that is not a signal.</summary>
-    /// <param name="signal">A name with or without SIG, or a number. Empty selects the default.</param>
-    /// <param name="what">The name of the spec, for the error message.</param>
+    /// <summary>Rejects an unknown signal.</summary>
+    /// <param name="signal">A signal number, a name with or without the SIG prefix, or an empty string for the default.</param>
+    /// <param name="what">The spec name to use in the error message.</param>
     public static void Validate(string signal, string what) =>
         SpecRules.StopSignal.Require(signal.Length == 0 || IsSignal(signal), what, signal);
 

@@ -5,8 +5,8 @@ using System.Globalization;
 namespace Swarm.Core;
 
 /// <summary>
-/// Explains errors of specs in plain words. The messages of some <see cref="SpecRules"/> must be equal to SwarmKit's messages, because
-/// other clients compare them. These messages contain the names of internal types, and do not say what to do. Thread-safe.
+/// Rewrites validation errors in user-friendly language. Some <see cref="SpecRules"/> messages must match SwarmKit's because other clients
+/// compare them, even though they mention internal types and suggest no fix. Thread-safe.
 /// </summary>
 internal static class SpecErrors
 {
@@ -56,11 +56,10 @@ internal static class SpecErrors
         (SpecRules.NetworkGatewayInSubnet, "the gateway {1} is not in the subnet {0}"),
     }.ToFrozenDictionary(static entry => entry.Rule.Id, StringComparer.Ordinal);
 
-    /// <summary>Gets a message for users.</summary>
-    /// <param name="error">An error of this package or of a manager.</param>
+    /// <summary>Gets a user-friendly message for an error.</summary>
+    /// <param name="error">An error raised by this package or a manager.</param>
     /// <returns>
-    /// The message of the error. If its <see cref="SwarmException.Reason"/> is a rule with an unclear text, a plain text replaces the text
-    /// of the rule.
+    /// The error message, reworded if there is clearer wording for the rule named by <see cref="SwarmException.Reason"/>.
     /// </returns>
     public static string Explain(SwarmException error)
     {
@@ -73,7 +72,7 @@ internal static class SpecErrors
         object?[] arguments = [.. error.Arguments];
         try
         {
-            // The message can contain more than the text of the rule, for example the name of the service.
+            // Replace only the rule's text, keeping any context such as the service name.
             return error.Message.Replace(
                 string.Format(CultureInfo.InvariantCulture, known.Rule.Text, arguments),
                 string.Format(CultureInfo.InvariantCulture, known.Text, arguments),
@@ -82,7 +81,7 @@ internal static class SpecErrors
         }
         catch (FormatException)
         {
-            // A manager of another version can send fewer arguments.
+            // A manager running a different version may send fewer arguments.
             return error.Message;
         }
     }

@@ -3,30 +3,30 @@ using static Swarm.Core.SwarmErrorCode;
 
 namespace Swarm.Core;
 
-/// <content>Rules of cluster volumes.</content>
+/// <content>Rules for cluster volumes.</content>
 public static partial class SpecRules
 {
-    /// <summary>A volume needs a driver: the name of its storage plugin.</summary>
+    /// <summary>A volume must name its driver (storage plugin).</summary>
     public static readonly SpecRule VolumeDriver = new("volume-driver", InvalidArgument, "driver must be specified");
 
-    /// <summary>A volume needs an access mode.</summary>
+    /// <summary>A volume must specify an access mode.</summary>
     public static readonly SpecRule VolumeAccess = new("volume-access", InvalidArgument, "AccessMode must not be nil");
 
-    /// <summary>The access mode of a volume says whether the volume is a file system or a block device.</summary>
+    /// <summary>A volume's access mode must specify either a file system or a block device.</summary>
     public static readonly SpecRule VolumeAccessType = new(
         "volume-access-type",
         InvalidArgument,
         "Volume AccessMode must specify either Mount or Block access type"
     );
 
-    /// <summary>A group has up to 64 letters, digits, '-', '_' and '.'. Arguments: the group.</summary>
+    /// <summary>A group name can contain up to 64 letters, digits, '-', '_' and '.'. Argument: the name.</summary>
     public static readonly SpecRule VolumeGroup = new(
         "volume-group",
         InvalidArgument,
         "the group \"{0}\" is not valid: use at most 64 letters, digits, '-', '_' and '.'"
     );
 
-    /// <summary>The size of a volume is not negative, and its limit is not less than its minimum. Arguments: both, in bytes.</summary>
+    /// <summary>A volume's minimum size must not be negative or exceed its limit. Arguments: the minimum and the limit, in bytes.</summary>
     public static readonly SpecRule VolumeCapacity = new(
         "volume-capacity",
         InvalidArgument,

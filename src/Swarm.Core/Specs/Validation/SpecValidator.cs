@@ -7,28 +7,28 @@ using Swarm.Api.Objects;
 namespace Swarm.Core.Internal;
 
 /// <summary>
-/// Validates specs without a connection to a cluster. Managers use the same validation. They also check the references to other objects,
-/// for example whether a port is in use. Thread-safe.
+/// Validates specs without connecting to a cluster. Managers run the same validation, plus checks that involve other objects, such as port
+/// conflicts. Thread-safe.
 /// </summary>
-/// <remarks>Each method throws the error of the first violated rule. <see cref="SpecRules"/> contains all rules.</remarks>
+/// <remarks>Each method throws on the first violation. See <see cref="SpecRules"/> for the rules.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SpecValidator
 {
-    /// <summary>The size limit for the data of a secret, in bytes: 500 KiB. The data must be smaller.</summary>
+    /// <summary>The exclusive size limit for secret data, in bytes (500 KiB).</summary>
     public const int SecretBytesLimit = 500 * 1024;
 
-    /// <summary>The size limit for the data of a config, in bytes: 1000 KiB. The data must be smaller.</summary>
+    /// <summary>The exclusive size limit for config data, in bytes (1000 KiB).</summary>
     internal const int ConfigBytesLimit = 1000 * 1024;
 
-    /// <summary>Validates the spec of a service.</summary>
+    /// <summary>Validates a service spec.</summary>
     /// <param name="acceptNames">
-    /// True to accept secrets and configs that have a name but no id. <c>SwarmClient</c> replaces the names by ids. Managers need the ids.
+    /// Whether secrets and configs may be referenced by name alone. Managers require IDs, which <c>SwarmClient</c> resolves from the names.
     /// </param>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(ServiceSpec? spec, bool acceptNames = false) => ServiceSpecValidator.Validate(spec, acceptNames);
 
-    /// <summary>Validates the spec of a secret.</summary>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <summary>Validates a secret spec.</summary>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(SecretSpec? spec)
     {
         SpecRules.SpecPresent.Require(spec is not null, "secret");
@@ -51,8 +51,8 @@ public static class SpecValidator
         TemplateValidator.Data(spec.Data, spec.Templating, "secret");
     }
 
-    /// <summary>Validates the spec of a config.</summary>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <summary>Validates a config spec.</summary>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(ConfigSpec? spec)
     {
         SpecRules.SpecPresent.Require(spec is not null, "config");
@@ -63,12 +63,12 @@ public static class SpecValidator
         TemplateValidator.Data(spec.Data, spec.Templating, "config");
     }
 
-    /// <summary>Validates the spec of a network.</summary>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <summary>Validates a network spec.</summary>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(NetworkSpec? spec) => NetworkSpecValidator.Validate(spec);
 
-    /// <summary>Validates the spec of a cluster volume.</summary>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <summary>Validates a cluster volume spec.</summary>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(VolumeSpec? spec)
     {
         SpecRules.SpecPresent.Require(spec is not null, "volume");
@@ -91,8 +91,8 @@ public static class SpecValidator
         }
     }
 
-    /// <summary>Validates the spec of a node.</summary>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <summary>Validates a node spec.</summary>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(NodeSpec? spec)
     {
         SpecRules.SpecPresent.Require(spec is not null, "node");
@@ -102,8 +102,8 @@ public static class SpecValidator
         CommonValidator.Known(spec.Membership, "membership");
     }
 
-    /// <summary>Validates the spec of a cluster.</summary>
-    /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
+    /// <summary>Validates a cluster spec.</summary>
+    /// <exception cref="SwarmException">The spec violates the rule identified by <see cref="SwarmException.Reason"/>.</exception>
     public static void Validate(ClusterSpec? spec)
     {
         SpecRules.SpecPresent.Require(spec is not null, "cluster");
@@ -126,13 +126,13 @@ public static class SpecValidator
     }
 
     /// <summary>
-    /// Checks that a service has all values that the templates in its secrets and configs use. Example: a config contains
-    /// <c>{{.Service.Labels.tier}}</c>, so the service needs the label <c>tier</c>.
+    /// Checks that a service provides every value used by its secret and config templates. For example, <c>{{.Service.Labels.tier}}</c>
+    /// requires a <c>tier</c> label.
     /// </summary>
     /// <param name="spec">A valid spec.</param>
-    /// <param name="secrets">The secrets of the service, by id.</param>
-    /// <param name="configs">The configs of the service, by id.</param>
-    /// <exception cref="SwarmException">A value is missing. The reason is the id of <see cref="SpecRules.Template"/>.</exception>
+    /// <param name="secrets">The service's secrets, keyed by ID.</param>
+    /// <param name="configs">The service's configs, keyed by ID.</param>
+    /// <exception cref="SwarmException">A value is missing, which violates <see cref="SpecRules.Template"/>.</exception>
     public static void ValidateTemplates(
         ServiceSpec spec,
         IReadOnlyDictionary<string, Secret> secrets,

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Validates task specs, without access to the store.</summary>
+/// <summary>Validates task specs without accessing the store.</summary>
 internal static class TaskSpecValidator
 {
     private const long MinNanoCpus = 1_000_000;
@@ -14,8 +14,8 @@ internal static class TaskSpecValidator
     private const double NanosPerCpu = 1e9;
 
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="spec">The task spec of a service.</param>
-    /// <param name="acceptNames">True to accept secrets and configs without ids.</param>
+    /// <param name="spec">A service's task spec.</param>
+    /// <param name="acceptNames">Whether secrets and configs may be referenced by name alone.</param>
     /// <exception cref="Swarm.Core.SwarmException">The spec violates a rule. The message describes the rule.</exception>
     public static void Validate(TaskSpec? spec, bool acceptNames)
     {

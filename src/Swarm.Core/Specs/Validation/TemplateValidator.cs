@@ -9,10 +9,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
-/// <summary>Validates templates, and the length of the texts that programs get. An error would make each task fail.</summary>
+/// <summary>Catches invalid templates and oversized arguments or environment variables, which would otherwise fail every task.</summary>
 internal static class TemplateValidator
 {
-    // MAX_ARG_STRLEN of Linux, without the null character at the end.
+    // Linux's MAX_ARG_STRLEN, minus the null terminator.
     private const int MaxTextBytes = (128 * 1024) - 1;
 
     /// <summary>Rejects a service whose task contains an invalid template.</summary>
@@ -21,7 +21,7 @@ internal static class TemplateValidator
     {
         var template = new TaskTemplate(Sample(spec), node: null);
 
-        // The secrets and configs are not known yet.
+        // Stub out secrets and configs, which are not available yet.
         Variables(
             spec,
             new TaskTemplate(Sample(spec), node: null)
@@ -53,8 +53,8 @@ internal static class TemplateValidator
     }
 
     /// <summary>Rejects a secret or config with an invalid template.</summary>
-    /// <param name="templating">The template language. Null if the data is not a template.</param>
-    /// <param name="kind">The kind of the object, for the error message.</param>
+    /// <param name="templating">The templating driver, or null if the data is not a template.</param>
+    /// <param name="kind">The object kind to use in the error message.</param>
     public static void Data(ByteString data, Driver? templating, string kind)
     {
         if (templating is null)
@@ -66,9 +66,7 @@ internal static class TemplateValidator
         Check(() => PayloadTemplate.Validate(data), $"the {kind}");
     }
 
-    /// <summary>
-    /// Rejects a service if one of its variables, secrets or configs is a template that needs values that the service does not have.
-    /// </summary>
+    /// <summary>Rejects a service whose environment variable, secret or config templates refer to missing values.</summary>
     public static void Data(ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs)
     {
         Variables(spec, PayloadTemplate.ForVariables(Sample(spec), node: null, id => secrets[id], id => configs[id]));
@@ -96,7 +94,7 @@ internal static class TemplateValidator
         }
     }
 
-    // Otherwise, the kernel rejects each start of the program.
+    // The kernel refuses to start a process with an oversized argument or variable.
     private static void TextLength(string text, string what)
     {
         const int MaxName = 100;
@@ -104,7 +102,7 @@ internal static class TemplateValidator
         SpecRules.TextLength.Require(bytes <= MaxTextBytes, what.Length > MaxName ? what[..MaxName] + "…" : what, bytes, MaxTextBytes);
     }
 
-    // The labels of the service are known. All other fields exist for each task, and their values do not matter here.
+    // Only the service's labels matter here. Every task has the other fields, and their values do not affect validation.
     private static ClusterTask Sample(ServiceSpec spec) => new() { Spec = spec.Task, ServiceAnnotations = spec.Annotations };
 
     private static IEnumerable<string> Environment(TaskSpec task) => task.Container?.Env ?? Process(task)?.Env ?? [];

@@ -7,13 +7,13 @@ using Swarm.EngineApi.Standalone.Objects;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>Finds the engines that meet the conditions of a new container, network or volume.</summary>
+/// <summary>Finds the engines that satisfy the placement conditions for a new container, network or volume.</summary>
 internal static class ConditionFinder
 {
-    /// <summary>Finds the engines for each condition.</summary>
-    /// <param name="cluster">The engines.</param>
-    /// <param name="body">The body. Its references to other objects are changed into names and ids that the engine knows.</param>
-    /// <param name="engine">The name of the engine, if the client selected one as in <c>--name node-1/web</c>. Otherwise empty.</param>
+    /// <summary>Finds the engines that satisfy each condition.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="body">The request body. Its object references are rewritten to engine-local names and IDs.</param>
+    /// <param name="engine">The engine specified by the client, as in <c>--name node-1/web</c>, or an empty string.</param>
     /// <exception cref="EngineApiException">A condition is invalid, or a container does not exist.</exception>
     public static async Task<List<EngineCondition>> FindConditionsAsync(
         this StandaloneCluster cluster,
@@ -53,7 +53,7 @@ internal static class ConditionFinder
         return conditions;
     }
 
-    // Returns the name of the object on its engine.
+    // Returns the object's engine-local name.
     private static async Task<string> AddReferenceAsync(
         StandaloneCluster cluster,
         EngineRequest request,
@@ -82,7 +82,7 @@ internal static class ConditionFinder
         }
         else if (engine.Length > 0)
         {
-            // The engine creates a missing volume. It returns an error for a missing network.
+            // Let the engine handle it: a missing volume is created, and a missing network is an error.
             PlacementExpression selected = PlacementExpression.Parse("constraint", $"node=={engine}");
             conditions.Add(cluster.Use(state => state.FindByConstraint(selected)));
         }
@@ -107,7 +107,7 @@ internal static class ConditionFinder
         );
     }
 
-    // An image can be named with or without its tag.
+    // An image can be referenced with or without its tag.
     private static IEnumerable<string> GetNames(JsonNode? image)
     {
         string id = image.GetText("Id");
@@ -117,8 +117,8 @@ internal static class ConditionFinder
     }
 }
 
-/// <summary>A condition of a new container, and the engines that meet it.</summary>
-/// <param name="Text">The condition for error texts, for example <c>constraint storage==ssd</c>.</param>
+/// <summary>A placement condition and the engines that satisfy it.</summary>
+/// <param name="Text">The condition as shown in error messages, for example <c>constraint storage==ssd</c>.</param>
 /// <param name="IsPreference">True if the container can also run on other engines.</param>
-/// <param name="Engines">The ids of the engines.</param>
+/// <param name="Engines">The IDs of the matching engines.</param>
 internal sealed record EngineCondition(string Text, bool IsPreference, IReadOnlySet<string> Engines);

@@ -10,7 +10,7 @@ using Swarm.EngineApi.Standalone.Images;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>Creates a container: selects its engine, and sends the request there.</summary>
+/// <summary>Creates containers by selecting an engine and forwarding the request to it.</summary>
 internal static class ContainerCreation
 {
     /// <summary>Handles <c>POST /containers/create</c>.</summary>
@@ -48,7 +48,7 @@ internal static class ContainerCreation
         }
     }
 
-    // The form is linux/arm64/v8, linux or arm64.
+    // Accepts values such as linux/arm64/v8, linux or arm64.
     private static void AddPlatform(ClusterTask task, string text)
     {
         if (text.Length == 0)
@@ -75,7 +75,7 @@ internal static class ContainerCreation
         return member.SendAsync(request, HttpMethod.Post, "/containers/create" + QueryString.Create(query), body.Json);
     }
 
-    // After the response, the client can use the container immediately, also by its name.
+    // Record the container before responding, so that the client can use it immediately, even by name.
     private static async Task AddAsync(StandaloneCluster cluster, EngineRequest request, EngineMember member, string id)
     {
         ContainerRecord? created = await member.TryRefreshAsync(id, request.Aborted);
@@ -84,7 +84,7 @@ internal static class ContainerCreation
             return;
         }
 
-        // The engine selected a name that another engine also selected.
+        // The engine generated a name that is already in use on another engine.
         var rename = new EngineCall(HttpMethod.Post, $"/containers/{id}/rename?name={Uri.EscapeDataString($"{created.Name}_{id[..6]}")}");
         try
         {
@@ -92,7 +92,7 @@ internal static class ContainerCreation
         }
         catch (EngineApiException)
         {
-            // The container exists, and the client receives its id.
+            // The rename is best effort. The container was created, so the client still gets its ID.
         }
 
         await member.TryRefreshAsync(id, request.Aborted);

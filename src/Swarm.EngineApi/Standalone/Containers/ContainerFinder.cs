@@ -4,13 +4,15 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>Finds the container that a client means, and keeps names unique.</summary>
+/// <summary>Resolves container references and keeps container names unique.</summary>
 internal static class ContainerFinder
 {
-    /// <summary>Finds a container on an engine that responds.</summary>
-    /// <param name="cluster">The engines.</param>
-    /// <param name="reference">The id or the name, for example <c>web</c> or <c>node-1/web</c>.</param>
-    /// <exception cref="EngineApiException">There is no such container, there are several, or its engine is gone.</exception>
+    /// <summary>Finds a container on a reachable engine.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="reference">The container ID or name, for example <c>web</c> or <c>node-1/web</c>.</param>
+    /// <exception cref="EngineApiException">
+    /// The container doesn't exist, the reference is ambiguous, or the engine is unreachable.
+    /// </exception>
     public static async Task<(FoundContainer Container, EngineMember Member)> FindContainerAsync(
         this StandaloneCluster cluster,
         EngineRequest request,
@@ -42,8 +44,8 @@ internal static class ContainerFinder
     }
 
     /// <summary>Reserves a name for a new or renamed container.</summary>
-    /// <returns>Ends the reservation.</returns>
-    /// <exception cref="EngineApiException">Another container has the name.</exception>
+    /// <returns>A reservation that releases the name when disposed.</returns>
+    /// <exception cref="EngineApiException">The name is already in use.</exception>
     public static async Task<NameReservation> ReserveNameAsync(
         this StandaloneCluster cluster,
         string name,
@@ -58,7 +60,7 @@ internal static class ContainerFinder
                 return new NameReservation(cluster, name);
             }
 
-            // The event about its removal or its new name can be late.
+            // The owner may have been removed or renamed, and the event may not have arrived yet.
             if (
                 owner is { IsReady: true }
                 && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, cancellationToken))?.Name != name
@@ -75,7 +77,7 @@ internal static class ContainerFinder
         }
     }
 
-    // Another program can have created the container a moment ago.
+    // Another client may have just created the container, so ask the engines directly.
     private static async Task LookUpAsync(StandaloneCluster cluster, string reference, CancellationToken cancellationToken)
     {
         (string engine, string name) = StandaloneRequests.SplitReference(reference);
@@ -90,16 +92,16 @@ internal static class ContainerFinder
 
 /// <summary>A container and its engine.</summary>
 /// <param name="Address">The address of the engine.</param>
-/// <param name="IsReady">False if the engine is gone. Then the container can be in another state than its record says.</param>
+/// <param name="IsReady">False if the engine is unreachable, in which case the container record may be stale.</param>
 internal sealed record FoundContainer(string Address, EngineDetails Engine, bool IsReady, ContainerRecord Container)
 {
-    /// <summary>Gets the name in the cluster, for example <c>node-1/web</c>.</summary>
+    /// <summary>Gets the engine-qualified name, for example <c>node-1/web</c>.</summary>
     public string FullName => $"{Engine.Name}/{Container.Name}";
 }
 
-/// <summary>Reserves the name of a container until the container exists. Then no other request can use the name.</summary>
-/// <param name="cluster">The engines.</param>
-/// <param name="name">The name. Empty if the engine selects it.</param>
+/// <summary>Holds a container name so that no other request can take it while the container is being created.</summary>
+/// <param name="cluster">The cluster.</param>
+/// <param name="name">The name, or an empty string if the engine generates one.</param>
 internal sealed class NameReservation(StandaloneCluster cluster, string name) : IDisposable
 {
     public void Dispose() => cluster.Change(state => state.ReleaseName(name));

@@ -6,22 +6,22 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>Merges the containers of all engines into one list, for <c>docker ps</c>.</summary>
+/// <summary>Merges the container lists from all engines for <c>docker ps</c>.</summary>
 internal static class ContainerList
 {
     private const string ClientName = "Docker-Client/";
 
-    /// <summary>The first version of the <c>docker</c> command that shows no names with a slash, except with <c>--no-trunc</c>.</summary>
+    /// <summary>The first Docker CLI version that hides names containing a slash unless <c>--no-trunc</c> is set.</summary>
     private static readonly Version WithoutSlashes = new(29, 4);
 
     // Other filters need data that only the engine has.
     private static readonly string[] Supported = ["id", "status", "label", "name", "node"];
 
-    /// <summary>Merges lists. The newest containers are first.</summary>
-    /// <param name="lists">The responses of the engines.</param>
-    /// <param name="gone">The containers of engines that are gone.</param>
-    /// <param name="limit">The maximum number of containers. 0 means all.</param>
-    /// <param name="client">The name and version of the client.</param>
+    /// <summary>Merges container lists, newest first.</summary>
+    /// <param name="lists">The response from each engine.</param>
+    /// <param name="gone">The containers on unreachable engines.</param>
+    /// <param name="limit">The maximum number of containers, or 0 for no limit.</param>
+    /// <param name="client">The client's User-Agent header.</param>
     public static JsonArray Merge(
         IEnumerable<(EngineDetails Engine, JsonNode List)> lists,
         IEnumerable<FoundContainer> gone,
@@ -45,7 +45,7 @@ internal static class ContainerList
         return all.Take(limit > 0 ? limit : int.MaxValue).ToJson();
     }
 
-    /// <summary>Gets whether a list contains the container of an engine that is gone.</summary>
+    /// <summary>Determines whether a container on an unreachable engine matches the filters.</summary>
     public static bool Matches(FoundContainer container, Filters filters) =>
         filters.Count == Supported.Count(filters.Has)
         && filters.MatchesPrefix("id", container.Container.Id)
@@ -57,7 +57,7 @@ internal static class ContainerList
             || filters["name"].Any(name => container.Container.Name.Contains(name.Trim('^', '$', '/'), StringComparison.Ordinal))
         );
 
-    /// <summary>Gets the name of a container in the cluster, for example <c>/node-1/web</c>.</summary>
+    /// <summary>Qualifies a container name with its engine, for example <c>/node-1/web</c>.</summary>
     public static string AddEngine(string name, EngineDetails engine) => $"/{engine.Name}/{name.TrimStart('/')}";
 
     private static JsonObject Change(JsonObject container, EngineDetails engine)
@@ -92,7 +92,7 @@ internal static class ContainerList
         };
     }
 
-    // The name of the client is, for example, "Docker-Client/29.4.1 (linux)".
+    // The user agent looks like "Docker-Client/29.4.1 (linux)".
     private static bool IsWithoutSlashes(string client)
     {
         if (!client.StartsWith(ClientName, StringComparison.Ordinal))

@@ -11,7 +11,7 @@ using Swarm.Scheduler.Internal;
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>
-/// Selects the engine of a new container. Uses the scheduler of the cluster, with the same placement plugins. Deterministic. Not
+/// Selects an engine for a new container using the cluster scheduler and its placement plugins. This class is deterministic and not
 /// thread-safe.
 /// </summary>
 internal sealed class ContainerPlacer
@@ -21,7 +21,7 @@ internal sealed class ContainerPlacer
     private readonly PlacementStrategy _strategy;
     private readonly SeededRandom _random;
 
-    /// <summary>Creates a placer without engines.</summary>
+    /// <summary>Creates a placer with no engines.</summary>
     public ContainerPlacer(PlacementOptions options, PlacementStrategy strategy, ulong seed)
     {
         PlacementOptions own = options.WithPlugins([]);
@@ -40,7 +40,7 @@ internal sealed class ContainerPlacer
                 Id = engine.Id,
                 Spec = new NodeSpec
                 {
-                    // An engine has only one kind of labels. Placement plugins read them as the labels of a node.
+                    // Standalone engines have no separate node labels, so expose the engine labels to placement plugins as both.
                     Annotations = new Annotations { Name = engine.Name, Labels = { engine.Description.Engine.Labels } },
                     Availability = NodeSpec.Types.Availability.Active,
                 },
@@ -55,7 +55,7 @@ internal sealed class ContainerPlacer
 
     public void RemoveEngine(string engineId) => Nodes.RemoveNode(engineId);
 
-    /// <summary>Adds or updates a container. A container that has ended needs no resources.</summary>
+    /// <summary>Adds or updates a container, releasing its resources if it has exited.</summary>
     public void SetContainer(string engineId, ContainerRecord container, DateTimeOffset now)
     {
         if (!container.IsActive)
@@ -70,17 +70,17 @@ internal sealed class ContainerPlacer
     /// <summary>Removes a container, or the reservation for a new container.</summary>
     public void RemoveContainer(string id) => Nodes.RemoveTask(id);
 
-    /// <summary>Gets the resources that the containers of an engine reserve.</summary>
+    /// <summary>Gets the resources reserved by an engine's containers.</summary>
     public (long NanoCpus, long MemoryBytes) GetReserved(string engineId) =>
         Nodes.TryGetNode(engineId, out NodeInfo? node) && node.Node.Description?.Resources is { } all
             ? (all.NanoCpus - node.FreeNanoCpus, all.MemoryBytes - node.FreeMemoryBytes)
             : (0, 0);
 
-    /// <summary>Selects an engine, and reserves the resources of the container there.</summary>
-    /// <param name="container">The description of the container. Its id identifies the reservation.</param>
-    /// <param name="conditions">The conditions of the container.</param>
-    /// <returns>The decision, with the id of the engine and the reservations of the plugins.</returns>
-    /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
+    /// <summary>Selects an engine and reserves the container's resources on it.</summary>
+    /// <param name="container">The task that represents the container. Its ID identifies the reservation.</param>
+    /// <param name="conditions">The placement conditions.</param>
+    /// <returns>The decision, including the engine ID and any plugin reservations.</returns>
+    /// <exception cref="EngineApiException">No engine is suitable. The message explains why.</exception>
     public PlacementDecision Place(ClusterTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
     {
         HashSet<string> allowed = [.. Nodes.Nodes.Where(static n => n.IsReady).Select(static n => n.Id)];
@@ -119,7 +119,7 @@ internal sealed class ContainerPlacer
             : decision;
     }
 
-    // Names the engines, so that the user sees which object is on another one.
+    // Lists the engines that match each condition, so the user can see which conditions conflict.
     private string Explain(IReadOnlyList<EngineCondition> conditions, EngineCondition last)
     {
         if (last.Engines.Count == 0)
@@ -150,7 +150,7 @@ internal sealed class ContainerPlacer
         return (_strategy == PlacementStrategy.Random ? DecideRandomly(task, engines, now) : null) ?? _placer.Place([task], now)[0];
     }
 
-    // Null if no engine is suitable. Then the ordinary decision explains why.
+    // Returns null if no engine is suitable, leaving regular placement to report why.
     private PlacementDecision? DecideRandomly(ClusterTask task, HashSet<string> engines, DateTimeOffset now)
     {
         PlacementDecision[] suitable =
@@ -170,7 +170,7 @@ internal sealed class ContainerPlacer
         return decision;
     }
 
-    /// <summary>Accepts the engines that meet the conditions of the current container. It replaces the filter for constraints of services.</summary>
+    /// <summary>Accepts the engines that satisfy the current container's conditions. Replaces the service constraint filter.</summary>
     private sealed class ConditionFilter : IFilterPlugin
     {
         public string Name => "constraints";

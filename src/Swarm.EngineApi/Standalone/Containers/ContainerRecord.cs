@@ -6,12 +6,12 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>A container of the cluster, as its engine described it last. Immutable.</summary>
+/// <summary>An immutable snapshot of a container, as last reported by its engine.</summary>
 internal sealed record ContainerRecord
 {
     public required string Id { get; init; }
 
-    /// <summary>Gets the name, without the engine.</summary>
+    /// <summary>Gets the name without the engine prefix.</summary>
     public required string Name { get; init; }
 
     /// <summary>Gets the image as the user wrote it.</summary>
@@ -19,10 +19,10 @@ internal sealed record ContainerRecord
 
     public required string ImageId { get; init; }
 
-    /// <summary>Gets the program and its arguments.</summary>
+    /// <summary>Gets the executable and its arguments.</summary>
     public required string Command { get; init; }
 
-    /// <summary>Gets the time of the creation, in seconds since 1970.</summary>
+    /// <summary>Gets the creation time in Unix seconds.</summary>
     public required long CreatedAt { get; init; }
 
     /// <summary>Gets the state, for example <c>running</c>.</summary>
@@ -30,13 +30,13 @@ internal sealed record ContainerRecord
 
     public required IReadOnlyDictionary<string, string> Labels { get; init; }
 
-    /// <summary>Gets the description of the container for the scheduler.</summary>
+    /// <summary>Gets the task that represents the container to the scheduler.</summary>
     public required ClusterTask Task { get; init; }
 
-    /// <summary>Gets whether the container needs resources. A new container will start soon, so it counts, too.</summary>
+    /// <summary>Gets whether the container holds resources. Newly created containers count because they are about to start.</summary>
     public bool IsActive => State is not ("exited" or "dead" or "removing");
 
-    /// <summary>Reads the response of an engine to an inspect request.</summary>
+    /// <summary>Parses an engine's container inspect response.</summary>
     public static ContainerRecord Read(JsonNode container)
     {
         JsonNode? config = container.Get("Config");

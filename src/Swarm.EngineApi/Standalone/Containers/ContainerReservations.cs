@@ -10,20 +10,20 @@ using Swarm.Scheduler;
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>
-/// The things that placement plugins selected for a container, for example a licence. A label of the container stores them, because the
-/// cluster itself stores nothing. The container gets the same variables as a task of a service.
+/// Reads and writes the resources that placement plugins reserved for a container, such as a license. They are kept in a container label
+/// because the cluster persists nothing itself. The container gets the same environment variables as a service task.
 /// </summary>
 internal static class ContainerReservations
 {
-    // A list of pairs: [["licence","s1"],["ssd",2]].
+    // A JSON array of pairs: [["license","s1"],["ssd",2]].
     private const string Label = "swarm.ext.v1.claims";
 
-    /// <summary>Adds the reservations to a request that creates a container.</summary>
-    /// <param name="body">The body of the request. It changes.</param>
-    /// <param name="reservations">The reservations. Empty if no plugin selected anything.</param>
+    /// <summary>Adds reservations to a container create request.</summary>
+    /// <param name="body">The request body, which is modified in place.</param>
+    /// <param name="reservations">The reservations, if any.</param>
     public static void Write(JsonObject body, IReadOnlyList<GenericResource> reservations)
     {
-        // Some programs replace a container, and copy the labels of the former container.
+        // Drop any stale label. Some tools copy the old container's labels when they recreate it.
         (body["Labels"] as JsonObject)?.Remove(Label);
         if (reservations.Count == 0)
         {
@@ -51,8 +51,8 @@ internal static class ContainerReservations
         labels[Label] = JsonFields.WriteText(reservations.Select(Describe).ToJson());
     }
 
-    /// <summary>Reads the reservations of a container.</summary>
-    /// <returns>The reservations. Users can change labels, so values of another form are ignored.</returns>
+    /// <summary>Reads reservations from a container's labels.</summary>
+    /// <returns>The reservations. Malformed values are ignored because users can edit labels.</returns>
     public static IEnumerable<GenericResource> Read(SortedDictionary<string, string> labels)
     {
         string text = labels.TryGetValue(Label, out string? stored) ? stored : "";

@@ -7,10 +7,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>
-/// Describes a container as a task, so that the scheduler of the cluster can place it. The same placement plugins then apply to containers
-/// and to services.
-/// </summary>
+/// <summary>Represents containers as tasks, so that the same scheduler and placement plugins serve both containers and services.</summary>
 internal static class ContainerTasks
 {
     private const string ComposeProject = "com.docker.compose.project";
@@ -18,10 +15,10 @@ internal static class ContainerTasks
     private const long DefaultCpuPeriodMicroseconds = 100_000;
     private const long NanoPerCpu = 1_000_000_000;
 
-    /// <summary>Creates the task of a container.</summary>
-    /// <param name="id">The id of the container.</param>
-    /// <param name="config">The configuration: the body of a create request, or <c>Config</c> of an existing container.</param>
-    /// <param name="host">The part <c>HostConfig</c>.</param>
+    /// <summary>Creates the task that represents a container.</summary>
+    /// <param name="id">The container ID.</param>
+    /// <param name="config">The create request body, or an existing container's <c>Config</c> section.</param>
+    /// <param name="host">The <c>HostConfig</c> section.</param>
     public static ClusterTask Create(string id, JsonNode? config, JsonNode? host)
     {
         SortedDictionary<string, string> labels = config.GetLabels();
@@ -56,13 +53,13 @@ internal static class ContainerTasks
         return task;
     }
 
-    // The strategy distributes the containers of one Compose service over the engines, like the tasks of a service.
+    // Group containers by Compose service so that they are spread across engines like service tasks.
     private static string GetService(SortedDictionary<string, string> labels) =>
         labels.TryGetValue(ComposeProject, out string? project) && labels.TryGetValue(ComposeService, out string? service)
             ? $"{project}/{service}"
             : "";
 
-    // Containers have limits, but usually no reservations. So the limit counts, as in the first Swarm.
+    // Containers rarely have reservations, so fall back to their limits, as Classic Swarm did.
     private static Resources GetReservations(JsonNode? host)
     {
         long reserved = host.GetNumber("MemoryReservation");
@@ -79,7 +76,7 @@ internal static class ContainerTasks
 
     private static IEnumerable<PortConfig> GetPorts(JsonNode? config, JsonNode? host)
     {
-        // Without a network of its own, a container uses the ports that it exposes.
+        // With host networking, a container occupies its exposed ports on the host.
         if (host.GetText("NetworkMode") == "host")
         {
             return config
@@ -88,7 +85,7 @@ internal static class ContainerTasks
                 .OfType<PortConfig>();
         }
 
-        // Two containers can use the same port with different addresses. Then the engine decides.
+        // Containers can bind the same port on different addresses, so leave address-specific bindings to the engine.
         return host.GetFields("PortBindings")
             .SelectMany(static port =>
                 port.Value.AsItems()
@@ -98,7 +95,7 @@ internal static class ContainerTasks
             .OfType<PortConfig>();
     }
 
-    // A port without a number, or with a range of numbers, is selected by the engine.
+    // Returns null for an unspecified port or a range, because the engine picks the port.
     private static PortConfig? CreatePort(string target, string published) =>
         uint.TryParse(published, NumberStyles.None, CultureInfo.InvariantCulture, out uint port) && port > 0
             ? new PortConfig

@@ -7,8 +7,8 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>
-/// The body of a request that creates a container, network or volume. Reads the conditions for its engine, and changes the references to
-/// objects of the cluster into references that the engine knows. All other fields stay as they are.
+/// Wraps the body of a container, network or volume create request. Extracts the placement conditions and rewrites cluster-wide references
+/// to engine-local ones, leaving all other fields untouched.
 /// </summary>
 internal sealed class CreateBody
 {
@@ -21,10 +21,9 @@ internal sealed class CreateBody
     private readonly List<string> _affinities;
 
     /// <summary>
-    /// Reads the conditions. A client can write them as environment variables or as labels. The engine receives only the labels, as with
-    /// the first Swarm.
+    /// Reads the placement conditions from environment variables and labels. As in Classic Swarm, the engine receives them only as labels.
     /// </summary>
-    /// <param name="json">The body. This object changes it.</param>
+    /// <param name="json">The request body, which is modified in place.</param>
     /// <exception cref="EngineApiException">A label is not valid.</exception>
     public CreateBody(JsonObject json)
     {
@@ -38,19 +37,19 @@ internal sealed class CreateBody
         }
     }
 
-    /// <summary>Gets the body for the engine.</summary>
+    /// <summary>Gets the body to send to the engine.</summary>
     public JsonObject Json { get; }
 
-    /// <summary>Gets the conditions about the engine.</summary>
+    /// <summary>Gets the constraints on the engine's properties and labels.</summary>
     /// <exception cref="EngineApiException">A condition is not valid.</exception>
     public IReadOnlyList<PlacementExpression> Constraints =>
         [.. _constraints.Select(static c => PlacementExpression.Parse("constraint", c))];
 
-    /// <summary>Gets the conditions about other containers and images on the engine.</summary>
+    /// <summary>Gets the affinities to other containers and images.</summary>
     /// <exception cref="EngineApiException">A condition is not valid.</exception>
     public IReadOnlyList<PlacementExpression> Affinities => [.. _affinities.Select(static a => PlacementExpression.Parse("affinity", a))];
 
-    /// <summary>Gets whether a network exists on each engine.</summary>
+    /// <summary>Determines whether a network is built into every engine.</summary>
     public static bool IsBuiltIn(string network) => network is "" or "default" or "bridge" or "host" or "none" or "nat";
 
     /// <summary>Gets the objects that the container uses.</summary>
@@ -67,8 +66,8 @@ internal sealed class CreateBody
         return references;
     }
 
-    /// <summary>Changes the references to other objects.</summary>
-    /// <param name="change">Gets the kind and the name of an object, and returns the new name.</param>
+    /// <summary>Rewrites the references to other objects.</summary>
+    /// <param name="change">A function that maps an object's kind and name to its new name.</param>
     public void ChangeReferences(Func<ReferenceKind, string, string> change)
     {
         if (Json["HostConfig"] is JsonObject host)
@@ -129,14 +128,14 @@ internal sealed class CreateBody
         }
     }
 
-    // The name ends at the first colon. Options follow.
+    // Rewrites only the name in "name:options".
     private static string ChangeStart(string text, Func<string, string> change)
     {
         int end = text.IndexOf(':', StringComparison.Ordinal);
         return end < 0 ? change(text) : change(text[..end]) + text[end..];
     }
 
-    // Without an alias, the name of the other container is the alias.
+    // The alias defaults to the linked container's name.
     private static string ChangeLink(string link, Func<ReferenceKind, string, string> change)
     {
         string[] parts = link.TrimStart('/').Split(':', 2);
@@ -180,15 +179,15 @@ internal sealed class CreateBody
     }
 }
 
-/// <summary>The kinds of objects that a new container can use. They exist on one engine, so the container must run there, too.</summary>
+/// <summary>The kinds of objects that a new container can reference. The container must run on the engine that hosts them.</summary>
 internal enum ReferenceKind
 {
-    /// <summary>A container: its network, its processes, its volumes, or a link to it.</summary>
+    /// <summary>A container that is linked to, or whose namespaces or volumes are shared.</summary>
     Container,
 
-    /// <summary>A network that a user created.</summary>
+    /// <summary>A user-defined network.</summary>
     Network,
 
-    /// <summary>A volume with a name.</summary>
+    /// <summary>A named volume.</summary>
     Volume,
 }

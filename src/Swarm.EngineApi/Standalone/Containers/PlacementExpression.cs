@@ -5,8 +5,8 @@ using Swarm.EngineApi.Http;
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>
-/// A condition for the engine of a new container: <c>KEY==VALUE</c> or <c>KEY!=VALUE</c>. The value can contain <c>*</c>, or it is a
-/// regular expression in slashes. With <c>~</c> before the value, the condition is only a preference. Immutable.
+/// An immutable placement condition of the form <c>KEY==VALUE</c> or <c>KEY!=VALUE</c>. The value can contain <c>*</c> wildcards or be a
+/// regular expression enclosed in slashes. Prefixing the value with <c>~</c> makes the condition a preference.
 /// </summary>
 internal sealed partial class PlacementExpression
 {
@@ -27,16 +27,16 @@ internal sealed partial class PlacementExpression
     /// <summary>Gets the key, for example <c>storage</c>.</summary>
     public string Key { get; }
 
-    /// <summary>Gets whether a value must match. If false, no value can match.</summary>
+    /// <summary>Gets whether at least one value must match (<c>==</c>), as opposed to none (<c>!=</c>).</summary>
     public bool IsEqual { get; }
 
     /// <summary>Gets whether the condition is only a preference.</summary>
     public bool IsPreference { get; }
 
     /// <summary>Parses a condition.</summary>
-    /// <param name="kind">The kind for the error text: constraint or affinity.</param>
+    /// <param name="kind">The kind to use in error messages: constraint or affinity.</param>
     /// <param name="text">The condition.</param>
-    /// <exception cref="EngineApiException">The text is not a condition.</exception>
+    /// <exception cref="EngineApiException">The condition is malformed.</exception>
     public static PlacementExpression Parse(string kind, string text)
     {
         Match parts = Form().Match(text);
@@ -52,7 +52,7 @@ internal sealed partial class PlacementExpression
                 : $"^{Regex.Escape(value).Replace("\\*", ".*", StringComparison.Ordinal)}$";
         try
         {
-            // This implementation needs linear time for each expression, so a client cannot stop the cluster with an expression.
+            // NonBacktracking matches in linear time, so a client's pattern can't stall the cluster.
             var compiled = new Regex(pattern, RegexOptions.NonBacktracking | RegexOptions.CultureInvariant);
             return new PlacementExpression(
                 text,
@@ -68,7 +68,7 @@ internal sealed partial class PlacementExpression
         }
     }
 
-    /// <summary>Checks the condition.</summary>
+    /// <summary>Evaluates the condition.</summary>
     /// <param name="values">All values of the key, for example the labels of all containers on an engine.</param>
     public bool Matches(IEnumerable<string> values) => values.Any(_pattern.IsMatch) == IsEqual;
 

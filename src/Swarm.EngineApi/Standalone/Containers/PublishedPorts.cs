@@ -5,13 +5,13 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>
-/// Replaces "all addresses" in published ports by the address of the engine. Otherwise, users would try to connect to their own machine.
+/// Replaces wildcard addresses in published ports with the engine's address, so that users don't try to connect to their own machine.
 /// </summary>
 internal static class PublishedPorts
 {
-    /// <summary>Changes a list of ports.</summary>
-    /// <param name="field">The field with the address.</param>
-    /// <param name="address">The address of the engine. If it is empty, nothing changes.</param>
+    /// <summary>Rewrites a port list in place.</summary>
+    /// <param name="field">The name of the address field.</param>
+    /// <param name="address">The engine's address. If empty, the ports are left unchanged.</param>
     public static void Change(JsonArray ports, string field, string address)
     {
         if (address.Length == 0)
@@ -28,7 +28,7 @@ internal static class PublishedPorts
         }
     }
 
-    /// <summary>Changes the ports in the description of a container.</summary>
+    /// <summary>Rewrites the ports in a container inspect response.</summary>
     public static void Change(JsonNode container, string address)
     {
         foreach ((_, JsonNode? bindings) in container.Get("NetworkSettings").GetFields("Ports"))

@@ -9,7 +9,7 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
-/// <summary>The routes of containers. Most requests go to the engine of their container.</summary>
+/// <summary>Handles the container routes. Most requests are forwarded to the container's engine.</summary>
 internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
 {
     private const string Start = "/containers/";
@@ -58,7 +58,7 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
         await member.ForwardAsync(request, $"{Start}{found.Container.Id}/{action}");
     }
 
-    // The description also contains the engine.
+    // Adds the engine's details to the response.
     private async Task InspectAsync(EngineRequest request)
     {
         (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.SplitPath().Reference);
@@ -100,7 +100,7 @@ internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
         await reply.SendToAsync(request);
     }
 
-    // The name is free before the client gets the response.
+    // Frees the name before responding, so that the client can reuse it immediately.
     private async Task RemoveAsync(EngineRequest request)
     {
         (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.GetReference());

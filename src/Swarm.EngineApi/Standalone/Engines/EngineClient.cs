@@ -8,19 +8,19 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
-/// <summary>Sends requests of the cluster itself to one engine. Thread-safe.</summary>
+/// <summary>A thread-safe client for the requests that the cluster itself makes to an engine.</summary>
 internal sealed class EngineClient(EngineLink link, TimeProvider time)
 {
     private const string CredentialsHeader = "X-Registry-Auth";
 
-    /// <summary>Gets or sets the newest version of the API that the engine supports.</summary>
+    /// <summary>Gets or sets the latest API version that the engine supports.</summary>
     public Version Version { get; set; } = ApiVersions.Oldest;
 
-    /// <summary>Sends a request, and reads the complete response.</summary>
+    /// <summary>Sends a request and buffers the response.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The timeout. <see cref="Timeout.InfiniteTimeSpan"/> for work that can take any time.</param>
+    /// <param name="limit">The timeout, or <see cref="Timeout.InfiniteTimeSpan"/> to wait indefinitely.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public Task<EngineReply> SendAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>
         LimitAsync(
             async token =>
@@ -33,21 +33,21 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
             cancellationToken
         );
 
-    /// <summary>Starts a request whose response has no end, or can be large.</summary>
+    /// <summary>Sends a request without buffering the response, which may be large or unbounded.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The timeout for the headers of the response.</param>
-    /// <param name="cancellationToken">Cancels the start of the request, but not the response.</param>
-    /// <returns>The response. The caller disposes it.</returns>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <param name="limit">The timeout for receiving the response headers.</param>
+    /// <param name="cancellationToken">Cancels the request. Does not apply to reading the response body.</param>
+    /// <returns>The response, which the caller must dispose.</returns>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public Task<HttpResponseMessage> OpenAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>
         LimitAsync(token => StartAsync(call, token), limit, cancellationToken);
 
-    /// <summary>Starts a request whose successful response has no end.</summary>
+    /// <summary>Sends a request to a streaming endpoint.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The timeout for the headers of the response, and for a complete error response.</param>
-    /// <param name="cancellationToken">Cancels the start of the request, but not the response.</param>
-    /// <returns>The body. The caller disposes it.</returns>
-    /// <exception cref="EngineApiException">The engine does not respond, or it returned an error.</exception>
+    /// <param name="limit">The timeout for receiving the response headers or, on failure, the entire error response.</param>
+    /// <param name="cancellationToken">Cancels the request. Does not apply to reading the returned stream.</param>
+    /// <returns>The response stream, which the caller must dispose.</returns>
+    /// <exception cref="EngineApiException">The engine did not respond or returned an error.</exception>
     public Task<Stream> OpenStreamAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>
         LimitAsync(
             async token =>
@@ -72,7 +72,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
     {
         Version version = call.Version is { } requested && requested < Version ? requested : Version;
 
-        // The message is not disposed, because the engine can respond before it has read the complete body.
+        // Don't dispose the message: the engine may respond before it has read the whole request body.
         var message = new HttpRequestMessage(call.Method, EngineTransformer.GetPrefix(version) + call.Path) { Content = call.Content };
         if (call.RegistryCredentials.Length > 0)
         {
@@ -103,22 +103,22 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 }
 
 /// <summary>A request to an engine.</summary>
-/// <param name="Path">The path and query without a version.</param>
+/// <param name="Path">The path and query, without the version prefix.</param>
 internal sealed record EngineCall(HttpMethod Method, string Path)
 {
-    /// <summary>Gets the body. Null if there is none.</summary>
+    /// <summary>Gets the request body, or null if there is none.</summary>
     public HttpContent? Content { get; init; }
 
-    /// <summary>Gets the version of the API that the client uses. Null: the newest that the engine supports.</summary>
+    /// <summary>Gets the client's API version, or null to use the latest that the engine supports.</summary>
     public Version? Version { get; init; }
 
-    /// <summary>Gets the credentials for a registry, as the client sent them. Empty if there are none.</summary>
+    /// <summary>Gets the registry credentials as sent by the client, or an empty string.</summary>
     public string RegistryCredentials { get; init; } = "";
 
-    /// <summary>Creates a GET request with the newest version.</summary>
+    /// <summary>Creates a GET request that uses the latest API version.</summary>
     public static EngineCall Get(string path) => new(HttpMethod.Get, path);
 
-    /// <summary>Creates a body with JSON.</summary>
+    /// <summary>Creates a JSON request body.</summary>
     public static HttpContent CreateJson(JsonNode json)
     {
         var content = new ReadOnlyMemoryContent(JsonFields.Write(json));
@@ -126,26 +126,26 @@ internal sealed record EngineCall(HttpMethod Method, string Path)
         return content;
     }
 
-    /// <summary>Escapes the name of an object for a path. Names of images contain slashes.</summary>
+    /// <summary>Escapes an object name for use in a path, preserving the slashes in image names.</summary>
     public static string Escape(string name) => string.Join('/', name.Split('/').Select(Uri.EscapeDataString));
 }
 
-/// <summary>The complete response of an engine.</summary>
+/// <summary>A buffered engine response.</summary>
 /// <param name="Status">The HTTP status.</param>
-/// <param name="ContentType">The type of the body. Empty if there is none.</param>
+/// <param name="ContentType">The content type, or an empty string if there is none.</param>
 internal sealed record EngineReply(int Status, string ContentType, ReadOnlyMemory<byte> Body)
 {
-    /// <summary>Gets whether the engine did what the request says.</summary>
+    /// <summary>Gets whether the request succeeded.</summary>
     public bool IsSuccess => Status is >= 200 and < 400;
 
-    /// <summary>Gets whether the engine does not have the object of the request.</summary>
+    /// <summary>Gets whether the requested object was not found.</summary>
     public bool IsNotFound => Status == StatusCodes.Status404NotFound;
 
     /// <summary>Gets the body of a successful response.</summary>
-    /// <exception cref="EngineApiException">The engine returned an error. The client gets the same error.</exception>
+    /// <exception cref="EngineApiException">The engine returned an error, which is passed on to the client.</exception>
     public JsonNode GetResult() => IsSuccess && JsonFields.Parse(Body.Span) is { } json ? json : throw CreateError();
 
-    /// <summary>Creates the error with the text of the engine.</summary>
+    /// <summary>Creates an exception from the engine's error message.</summary>
     public EngineApiException CreateError() =>
         new(
             IsSuccess ? StatusCodes.Status502BadGateway : Status,

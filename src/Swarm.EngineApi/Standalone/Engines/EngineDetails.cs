@@ -5,27 +5,27 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
-/// <summary>The description that an engine reports about itself. Immutable.</summary>
+/// <summary>An immutable snapshot of the information that an engine reports about itself.</summary>
 internal sealed record EngineDetails
 {
     private const long NanoPerCpu = 1_000_000_000;
     private const string EngineLabels = "engine.labels.";
 
-    /// <summary>Gets the id. Each engine has its own, unless its files were copied from another machine.</summary>
+    /// <summary>Gets the engine ID, which is unique unless the engine's files were copied from another machine.</summary>
     public required string Id { get; init; }
 
-    /// <summary>Gets the host name. It is the first part of the names of containers.</summary>
+    /// <summary>Gets the host name, which is used to prefix container names.</summary>
     public required string Name { get; init; }
 
     public required string Version { get; init; }
 
-    /// <summary>Gets the IP address of the engine. Empty for an engine that is connected with a unix socket.</summary>
+    /// <summary>Gets the engine's IP address, or an empty string if it is reached through a Unix socket.</summary>
     public required string IpAddress { get; init; }
 
     /// <summary>Gets the name of the storage driver.</summary>
     public required string StorageDriver { get; init; }
 
-    /// <summary>Gets the version of the kernel.</summary>
+    /// <summary>Gets the kernel version.</summary>
     public required string Kernel { get; init; }
 
     /// <summary>Gets the name of the operating system, for example <c>Debian GNU/Linux 13 (trixie)</c>.</summary>
@@ -34,9 +34,9 @@ internal sealed record EngineDetails
     /// <summary>Gets the description for the scheduler: platform, resources, labels and plugins.</summary>
     public required NodeDescription Description { get; init; }
 
-    /// <summary>Reads the response of an engine to <c>GET /info</c>.</summary>
+    /// <summary>Parses an engine's <c>GET /info</c> response.</summary>
     /// <param name="info">The response.</param>
-    /// <param name="ipAddress">The IP address of the engine, or an empty text.</param>
+    /// <param name="ipAddress">The engine's IP address, or an empty string.</param>
     public static EngineDetails Read(JsonNode info, string ipAddress)
     {
         var engine = new EngineDescription { EngineVersion = info.GetText("ServerVersion") };
@@ -72,11 +72,9 @@ internal sealed record EngineDetails
         };
     }
 
-    /// <summary>
-    /// Gets the values of a key in a constraint. The keys are those of the first Swarm, those of services, and the labels of the engine.
-    /// </summary>
+    /// <summary>Gets the values for a constraint key. Supports Classic Swarm keys, service constraint keys and engine labels.</summary>
     /// <param name="key">The key, for example <c>storagedriver</c>, <c>node.hostname</c> or <c>region</c>.</param>
-    /// <returns>The values. None if the engine does not have the label.</returns>
+    /// <returns>The values, or an empty list if the engine doesn't have the label.</returns>
     public IReadOnlyList<string> GetValues(string key) =>
         key switch
         {

@@ -4,14 +4,11 @@ using Swarm.Core;
 namespace Swarm.EngineApi.Standalone.Engines;
 
 /// <summary>
-/// Decides when to connect to an engine, when to check it, and whether it is gone. An engine that is gone is tried again and again, so it
-/// returns by itself. Deterministic. Not thread-safe.
+/// A state machine that decides when to connect to an engine, check its health, or mark it as down. Connections are retried indefinitely,
+/// so engines rejoin automatically. This class is deterministic and not thread-safe.
 /// </summary>
-/// <param name="checkInterval">The time between two checks of a connected engine.</param>
-/// <param name="retryDelay">
-/// The time before a new attempt to connect to an engine that is gone. It doubles with each attempt, up to
-/// <paramref name="checkInterval"/>.
-/// </param>
+/// <param name="checkInterval">The health check interval for a connected engine.</param>
+/// <param name="retryDelay">The initial reconnect delay, which doubles with each attempt up to <paramref name="checkInterval"/>.</param>
 internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
 {
     private DateTimeOffset _dueAt = DateTimeOffset.MinValue;
@@ -21,11 +18,11 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
 
     public EngineState State { get; private set; }
 
-    /// <summary>Gets the last problem of the engine. Empty if it has none.</summary>
+    /// <summary>Gets the engine's last error, or an empty string if there is none.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <summary>Decides what to do.</summary>
-    /// <param name="delay">The time until the next action. Zero if there is an action now.</param>
+    /// <summary>Gets the next action.</summary>
+    /// <param name="delay">The time until the next action, or zero if one is due now.</param>
     public EngineAction GetNext(DateTimeOffset now, out TimeSpan delay)
     {
         delay = _dueAt > now ? _dueAt - now : TimeSpan.Zero;
@@ -37,7 +34,7 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         return _isConnected ? EngineAction.Check : EngineAction.Connect;
     }
 
-    /// <summary>The engine is connected, and its containers are known.</summary>
+    /// <summary>Records that the engine is connected and its containers have been loaded.</summary>
     public void Connected(DateTimeOffset now)
     {
         _isConnected = true;
@@ -46,7 +43,7 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         _dueAt = now + checkInterval;
     }
 
-    /// <summary>The engine responded to a check.</summary>
+    /// <summary>Records a successful health check.</summary>
     public void Responded(DateTimeOffset now)
     {
         _hasResponded = true;
@@ -54,7 +51,7 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         _dueAt = now + checkInterval;
     }
 
-    /// <summary>A request of a client could not reach the engine. So the next check is due now.</summary>
+    /// <summary>Schedules an immediate health check because a client request failed to reach the engine.</summary>
     public void Suspect(DateTimeOffset now)
     {
         if (_isConnected)
@@ -64,8 +61,8 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
     }
 
     /// <summary>
-    /// The connection ended, or an attempt to connect failed. An engine that was connected first gets one more attempt, because its
-    /// connection can also end without a reason. If each connection ends before its first check, the engine is gone.
+    /// Records a dropped connection or a failed connection attempt. A connected engine gets one immediate retry, because the failure may be
+    /// transient. It is marked as down if the new connection also fails before passing a health check.
     /// </summary>
     public void Failed(DateTimeOffset now, string problem)
     {
@@ -85,7 +82,7 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         _dueAt = now + _delay;
     }
 
-    /// <summary>The engine responds, but it cannot be part of this cluster.</summary>
+    /// <summary>Records that the engine is reachable but cannot join this cluster.</summary>
     public void Rejected(DateTimeOffset now, string problem)
     {
         _isConnected = false;
@@ -99,10 +96,10 @@ internal enum EngineAction
     /// <summary>Do nothing until the next action is due.</summary>
     Wait,
 
-    /// <summary>Connect: read the description and the containers of the engine, and follow its events.</summary>
+    /// <summary>Connect to the engine, load its details and containers, and subscribe to its events.</summary>
     Connect,
 
-    /// <summary>Check that the engine still responds.</summary>
+    /// <summary>Check that the engine is still responding.</summary>
     Check,
 }
 
@@ -112,9 +109,9 @@ internal enum EngineState
     /// <summary>The engine has not responded yet.</summary>
     Pending,
 
-    /// <summary>The engine responds.</summary>
+    /// <summary>The engine is responding.</summary>
     Ready,
 
-    /// <summary>The engine does not respond, or it cannot be used.</summary>
+    /// <summary>The engine is unreachable or unusable.</summary>
     Gone,
 }

@@ -12,10 +12,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
-/// <summary>
-/// One engine of the cluster. Connects to it, reads its containers and their changes, and notices when it is gone and when it returns.
-/// Thread-safe.
-/// </summary>
+/// <summary>Maintains the connection to one engine and tracks its containers and availability. This class is thread-safe.</summary>
 internal sealed class EngineMember : IAsyncDisposable
 {
     private readonly Lock _lock = new();
@@ -32,7 +29,7 @@ internal sealed class EngineMember : IAsyncDisposable
     private TaskCompletionSource _changed = NewSignal();
     private Task _loop = Task.CompletedTask;
 
-    /// <summary>Creates a member. Does not connect to the engine yet.</summary>
+    /// <summary>Creates a member without connecting to the engine.</summary>
     /// <exception cref="ArgumentException">The address is invalid.</exception>
     public EngineMember(
         Uri endpoint,
@@ -59,22 +56,22 @@ internal sealed class EngineMember : IAsyncDisposable
         Reader = new EngineReader(endpoint, Client, options.ResponseTimeout);
     }
 
-    /// <summary>Gets the address from the options.</summary>
+    /// <summary>Gets the configured address.</summary>
     public string Address => _endpoint.OriginalString;
 
-    /// <summary>Gets the engine for the requests of clients.</summary>
+    /// <summary>Gets the engine that client requests are forwarded to.</summary>
     public INodeEngine Engine => _engine;
 
-    /// <summary>Gets the client for requests of the cluster itself.</summary>
+    /// <summary>Gets the client for requests that the cluster itself makes.</summary>
     public EngineClient Client { get; }
 
-    /// <summary>Gets the reader of descriptions and containers.</summary>
+    /// <summary>Gets the reader for the engine's details and containers.</summary>
     public EngineReader Reader { get; }
 
-    /// <summary>Gets what the engine reported about itself last. Null if it has never responded.</summary>
+    /// <summary>Gets the engine's last reported details, or null if it has never connected.</summary>
     public EngineDetails? Details { get; private set; }
 
-    /// <summary>Gets the state of the engine, and its last problem.</summary>
+    /// <summary>Gets the engine's state and last error.</summary>
     public (EngineState State, string Problem) Status
     {
         get
@@ -88,7 +85,7 @@ internal sealed class EngineMember : IAsyncDisposable
 
     public void Start() => _loop = FollowAsync(_stop.Token);
 
-    /// <summary>Waits until the state of the engine meets a condition.</summary>
+    /// <summary>Waits until the engine's state satisfies a condition.</summary>
     public async Task WaitAsync(Func<EngineState, bool> condition, CancellationToken cancellationToken)
     {
         while (true)
@@ -108,12 +105,12 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Checks the engine soon, because a request could not reach it.</summary>
+    /// <summary>Triggers a health check after a request fails to reach the engine.</summary>
     public void Suspect() => Change(machine => machine.Suspect(_clock.Now));
 
-    /// <summary>Forwards the request of a client to the engine.</summary>
-    /// <param name="path">The path for the engine, without a version.</param>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <summary>Forwards a client request to the engine.</summary>
+    /// <param name="path">The target path, without the version prefix.</param>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public async Task ForwardAsync(EngineRequest request, string path)
     {
         string version = request.Http.GetRouteValue(EngineEndpoint.VersionPart) is string text ? $"/v{text}" : "";
@@ -129,8 +126,8 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends a request for a client, with its version and without a timeout.</summary>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <summary>Sends a request on a client's behalf, using the client's API version and no timeout.</summary>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public Task<EngineReply> SendAsync(EngineRequest request, HttpMethod method, string path, JsonNode? body = null) =>
         Client.SendAsync(
             new EngineCall(method, path) { Content = body is null ? null : EngineCall.CreateJson(body), Version = request.Version },
@@ -138,11 +135,11 @@ internal sealed class EngineMember : IAsyncDisposable
             request.Aborted
         );
 
-    /// <summary>Reads the current state of a container.</summary>
-    /// <param name="reference">The id, or the name of a container that the cluster does not know yet.</param>
+    /// <summary>Refreshes a container's record from the engine.</summary>
+    /// <param name="reference">The container ID, or its name if the cluster isn't tracking it yet.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The container. Null if it does not exist.</returns>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <returns>The container, or null if it doesn't exist.</returns>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public async Task<ContainerRecord?> RefreshAsync(string reference, CancellationToken cancellationToken)
     {
         ContainerRecord? container = await Reader.ReadContainerAsync(reference, cancellationToken);
@@ -162,12 +159,12 @@ internal sealed class EngineMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reads the current state of a container if that is possible. Use it after a successful change: the change must not look like a
-    /// failure. Later events, or the next connection to the engine, also update the container.
+    /// Refreshes a container's record, ignoring engine errors. Use this after a successful change, so that a failed refresh doesn't fail
+    /// the request. A later event or reconnect also updates the record.
     /// </summary>
-    /// <param name="reference">The id, or the name of a container that the cluster does not know yet.</param>
+    /// <param name="reference">The container ID, or its name if the cluster isn't tracking it yet.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The container. Null if it does not exist, or if the engine does not return it.</returns>
+    /// <returns>The container, or null if it doesn't exist or couldn't be read.</returns>
     public async Task<ContainerRecord?> TryRefreshAsync(string reference, CancellationToken cancellationToken)
     {
         try
@@ -208,7 +205,7 @@ internal sealed class EngineMember : IAsyncDisposable
             }
             catch (Exception e)
             {
-                // Also an unexpected response must not end this loop. Otherwise, the engine would never return.
+                // Keep looping even after an unexpected response, or the engine could never reconnect.
                 Fail(machine => machine.Failed(_clock.Now, e.Message));
             }
         }
@@ -241,7 +238,7 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    // Returns only if the engine is rejected. The exception of a connection that ended contains the reason.
+    // Returns only if the engine is rejected. Otherwise, throws when the connection is lost.
     private async Task FollowConnectionAsync(CancellationToken stop)
     {
         using var connection = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -267,13 +264,13 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    // Null if the engine cannot be part of the cluster.
+    // Returns the event stream, or null if the engine cannot join the cluster.
     private async Task<Stream?> ConnectAsync(CancellationToken connection)
     {
         Client.Version = await _link.CheckAsync(connection);
         EngineDetails details = await Reader.ReadDetailsAsync(connection);
 
-        // The stream is open before the containers are read, so no change is missing.
+        // Open the event stream before listing containers, so that no change is missed.
         Stream events = await Reader.OpenEventsAsync(connection);
         try
         {
@@ -310,7 +307,7 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    // Everything that reads the state afterwards also sees that the containers are not available.
+    // Update the table under the same lock, so anyone who sees the engine as down also sees its containers as unavailable.
     private void Fail(Action<EngineMachine> fail) =>
         Change(machine =>
         {
@@ -323,7 +320,7 @@ internal sealed class EngineMember : IAsyncDisposable
             }
         });
 
-    // Also wakes the loops, because another action can be due.
+    // Also wakes the waiting loops, because a different action may now be due.
     private void Change(Action<EngineMachine> change)
     {
         lock (_lock)

@@ -11,26 +11,25 @@ using Swarm.EngineApi.Standalone.Containers;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
-/// <summary>Reads the description, the containers and the events of one engine. Thread-safe.</summary>
+/// <summary>Reads an engine's details, containers and events. This class is thread-safe.</summary>
 /// <param name="endpoint">The address of the engine.</param>
-/// <param name="client">Sends the requests.</param>
+/// <param name="client">The client used to send requests.</param>
 /// <param name="limit">The timeout for each response.</param>
 internal sealed class EngineReader(Uri endpoint, EngineClient client, TimeSpan limit)
 {
-    // Each of these events changes the name, the resources or the state of a container. Others, such as those of health checks, are
-    // frequent.
+    // Subscribe only to events that change a container's name, resources or state. Others, such as health checks, are noisy.
     private const string Events =
         """{"type":["container"],"event":["create","start","die","destroy","pause","unpause","rename","update"]}""";
 
     private const int MaxParallelRequests = 8;
 
-    /// <summary>Reads what the engine reports about itself.</summary>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <summary>Reads the engine's details.</summary>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public async Task<EngineDetails> ReadDetailsAsync(CancellationToken cancellationToken) =>
         EngineDetails.Read((await GetAsync("/info", cancellationToken)).GetResult(), await FindAddressAsync(cancellationToken));
 
     /// <summary>Reads all containers.</summary>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public async Task<IReadOnlyList<ContainerRecord>> ReadContainersAsync(CancellationToken cancellationToken)
     {
         JsonNode list = (await GetAsync("/containers/json?all=1", cancellationToken)).GetResult();
@@ -45,26 +44,26 @@ internal sealed class EngineReader(Uri endpoint, EngineClient client, TimeSpan l
     }
 
     /// <summary>Reads a container.</summary>
-    /// <param name="reference">The id or the name.</param>
+    /// <param name="reference">The container ID or name.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The container. Null if it does not exist.</returns>
-    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    /// <returns>The container, or null if it doesn't exist.</returns>
+    /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public async Task<ContainerRecord?> ReadContainerAsync(string reference, CancellationToken cancellationToken)
     {
         EngineReply reply = await GetAsync($"/containers/{Uri.EscapeDataString(reference)}/json", cancellationToken);
         return reply.IsNotFound ? null : ContainerRecord.Read(reply.GetResult());
     }
 
-    /// <summary>Opens the events of the containers. No later event is missing.</summary>
-    /// <exception cref="EngineApiException">The engine does not respond, or it rejected the request.</exception>
+    /// <summary>Opens a stream of all subsequent container events.</summary>
+    /// <exception cref="EngineApiException">The engine did not respond or rejected the request.</exception>
     public Task<Stream> OpenEventsAsync(CancellationToken cancellationToken) =>
         client.OpenStreamAsync(EngineCall.Get($"/events?filters={Uri.EscapeDataString(Events)}"), limit, cancellationToken);
 
-    /// <summary>Reads events until the connection ends.</summary>
-    /// <param name="events">The open stream. This method disposes it.</param>
-    /// <param name="cancellationToken">Ends the reading.</param>
-    /// <returns>The ids of the containers that changed.</returns>
-    /// <exception cref="EngineApiException">The connection ended.</exception>
+    /// <summary>Reads events until the connection closes.</summary>
+    /// <param name="events">The event stream, which this method disposes.</param>
+    /// <param name="cancellationToken">Cancels the enumeration.</param>
+    /// <returns>The IDs of the containers that changed.</returns>
+    /// <exception cref="EngineApiException">The connection was closed.</exception>
     public static async IAsyncEnumerable<string> ReadEventsAsync(
         Stream events,
         [EnumeratorCancellation] CancellationToken cancellationToken

@@ -8,10 +8,9 @@ using Swarm.Scheduler;
 namespace Swarm.EngineApi.Standalone.Engines;
 
 /// <summary>
-/// The engines of the cluster and their containers. Finds containers, keeps their names unique, and selects engines. Deterministic. Not
-/// thread-safe.
+/// Tracks the cluster's engines and containers for lookup, name reservation and placement. This class is deterministic and not thread-safe.
 /// </summary>
-/// <param name="placer">Selects engines. It must be empty.</param>
+/// <param name="placer">The placer used to select engines. Must be empty.</param>
 internal sealed class EngineTable(ContainerPlacer placer)
 {
     private readonly SortedDictionary<string, KnownEngine> _engines = new(StringComparer.Ordinal);
@@ -23,11 +22,11 @@ internal sealed class EngineTable(ContainerPlacer placer)
     public IEnumerable<FoundContainer> Containers =>
         Engines.SelectMany(static engine => engine.Containers.Values.Select(container => Create(engine, container)));
 
-    /// <summary>Adds an engine that is connected now, or updates it.</summary>
+    /// <summary>Adds or updates an engine that has just connected.</summary>
     /// <param name="address">The address of the engine.</param>
-    /// <param name="details">What the engine reports about itself.</param>
-    /// <param name="containers">All containers of the engine.</param>
-    /// <returns>The reason why the engine cannot be part of the cluster. Null if it can.</returns>
+    /// <param name="details">The details reported by the engine.</param>
+    /// <param name="containers">All containers on the engine.</param>
+    /// <returns>The reason the engine was rejected, or null if it was accepted.</returns>
     public string? Connect(string address, EngineDetails details, IEnumerable<ContainerRecord> containers, DateTimeOffset now)
     {
         if (details.Id.Length == 0 || details.Name.Length == 0)
@@ -45,7 +44,7 @@ internal sealed class EngineTable(ContainerPlacer placer)
                 : $"it has the same name as the engine at {other.Address}: {details.Name}. Change the host name of one machine";
         }
 
-        // Another engine can have started at the address.
+        // A different engine may have taken over this address.
         string[] formerIds = _engines.Where(e => e.Value.Address == address && e.Key != details.Id).Select(static e => e.Key).ToArray();
         foreach (string former in formerIds)
         {
@@ -75,7 +74,7 @@ internal sealed class EngineTable(ContainerPlacer placer)
         return null;
     }
 
-    /// <summary>Marks the engine at an address as gone. Its containers stay known.</summary>
+    /// <summary>Marks the engine at an address as down, keeping its container records.</summary>
     public void Disconnect(string address)
     {
         foreach (KnownEngine engine in _engines.Values.Where(e => e.Address == address && e.IsReady))
@@ -103,9 +102,9 @@ internal sealed class EngineTable(ContainerPlacer placer)
         }
     }
 
-    /// <summary>Finds containers by a reference of a client, in this order: id, name, start of the id.</summary>
-    /// <param name="reference">The reference. It can start with the name of the engine, as in <c>node-1/web</c>.</param>
-    /// <returns>The containers. Several containers if the reference is ambiguous.</returns>
+    /// <summary>Finds containers by ID, name or ID prefix, in that order.</summary>
+    /// <param name="reference">The reference, optionally prefixed with an engine name, as in <c>node-1/web</c>.</param>
+    /// <returns>The matching containers. More than one means that the reference is ambiguous.</returns>
     public IReadOnlyList<FoundContainer> Find(string reference)
     {
         int end = reference.IndexOf('/', StringComparison.Ordinal);
@@ -129,10 +128,8 @@ internal sealed class EngineTable(ContainerPlacer placer)
         return Array.FindAll(candidates, c => c.Container.Id.StartsWith(name, StringComparison.Ordinal));
     }
 
-    /// <summary>
-    /// Reserves a name for a container that will be created or renamed. The reservation ends with <see cref="ReleaseName"/>.
-    /// </summary>
-    /// <param name="owner">The container that has the name. Null if another request has reserved it.</param>
+    /// <summary>Reserves a name for a container being created or renamed, until <see cref="ReleaseName"/> is called.</summary>
+    /// <param name="owner">The container using the name, or null if the name is free or only reserved.</param>
     /// <returns>False if the name is in use.</returns>
     public bool TryReserveName(string name, out FoundContainer? owner)
     {
@@ -140,10 +137,10 @@ internal sealed class EngineTable(ContainerPlacer placer)
         return owner is null && _reservedNames.Add(name);
     }
 
-    /// <summary>Ends the reservation of a name.</summary>
+    /// <summary>Releases a reserved name.</summary>
     public void ReleaseName(string name) => _reservedNames.Remove(name);
 
-    /// <summary>Finds the engines that meet a condition about their labels and properties.</summary>
+    /// <summary>Finds the engines whose labels or properties satisfy a constraint.</summary>
     public EngineCondition FindByConstraint(PlacementExpression constraint) =>
         new(
             $"constraint {constraint}",
@@ -152,8 +149,8 @@ internal sealed class EngineTable(ContainerPlacer placer)
         );
 
     /// <summary>
-    /// Finds the engines that meet a condition about their containers. With the key <c>container</c>, the values are names and ids. Each
-    /// other key is the name of a label.
+    /// Finds the engines whose containers satisfy an affinity. The <c>container</c> key matches names and IDs; any other key is a label
+    /// name.
     /// </summary>
     public EngineCondition FindByAffinity(PlacementExpression affinity) =>
         new(
@@ -162,11 +159,11 @@ internal sealed class EngineTable(ContainerPlacer placer)
             SelectEngines(engine => affinity.Matches(engine.Containers.Values.SelectMany(c => GetValues(c, affinity.Key))))
         );
 
-    /// <summary>Selects an engine for a new container, and reserves the resources of the container there.</summary>
-    /// <param name="container">The description of the container. Its id identifies the reservation.</param>
-    /// <param name="conditions">The conditions of the container.</param>
-    /// <returns>The address of the engine, and the things that placement plugins selected for the container.</returns>
-    /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
+    /// <summary>Selects an engine for a new container and reserves resources on it.</summary>
+    /// <param name="container">The task that represents the container. Its ID identifies the reservation.</param>
+    /// <param name="conditions">The placement conditions.</param>
+    /// <returns>The engine's address and any reservations made by placement plugins.</returns>
+    /// <exception cref="EngineApiException">No engine is suitable. The message explains why.</exception>
     public (string Address, IReadOnlyList<GenericResource> Reservations) Place(
         ClusterTask container,
         IReadOnlyList<EngineCondition> conditions,
@@ -177,10 +174,10 @@ internal sealed class EngineTable(ContainerPlacer placer)
         return (_engines[decision.NodeId].Address, decision.Reservations);
     }
 
-    /// <summary>Ends the reservation of resources for a new container.</summary>
+    /// <summary>Releases the resources reserved for a new container.</summary>
     public void ReleaseResources(string reservation) => placer.RemoveContainer(reservation);
 
-    /// <summary>Gets the resources that the containers of an engine reserve.</summary>
+    /// <summary>Gets the resources reserved by an engine's containers.</summary>
     public (long NanoCpus, long MemoryBytes) GetReserved(string engineId) => placer.GetReserved(engineId);
 
     private static string[] GetValues(ContainerRecord container, string key)
@@ -212,19 +209,19 @@ internal sealed class EngineTable(ContainerPlacer placer)
 }
 
 /// <summary>An engine that has responded at least once, and its containers.</summary>
-/// <param name="address">The address from the options.</param>
-/// <param name="details">What the engine reported about itself last.</param>
+/// <param name="address">The configured address.</param>
+/// <param name="details">The engine's last reported details.</param>
 internal sealed class KnownEngine(string address, EngineDetails details)
 {
-    /// <summary>Gets the address from the options.</summary>
+    /// <summary>Gets the configured address.</summary>
     public string Address => address;
 
-    /// <summary>Gets or sets what the engine reported about itself last.</summary>
+    /// <summary>Gets or sets the engine's last reported details.</summary>
     public EngineDetails Details { get; set; } = details;
 
-    /// <summary>Gets or sets whether the engine responds.</summary>
+    /// <summary>Gets or sets whether the engine is responding.</summary>
     public bool IsReady { get; set; }
 
-    /// <summary>Gets the containers by id. They stay known while the engine is gone.</summary>
+    /// <summary>Gets the containers by ID. Records are kept while the engine is down.</summary>
     public SortedDictionary<string, ContainerRecord> Containers { get; } = new(StringComparer.Ordinal);
 }

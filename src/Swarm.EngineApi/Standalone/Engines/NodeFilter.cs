@@ -8,16 +8,16 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Standalone.Engines;
 
 /// <summary>
-/// The filter <c>node</c> of list requests, as in <c>docker ps --filter node=node-1</c>. Engines do not know it, so it is removed from the
-/// query that they receive.
+/// Handles the <c>node</c> list filter, as in <c>docker ps --filter node=node-1</c>. Engines don't support it, so it is stripped from the
+/// forwarded query.
 /// </summary>
 internal static class NodeFilter
 {
     private const string Key = "node";
 
-    /// <summary>Splits the query of a list request.</summary>
+    /// <summary>Separates the node filter from the rest of a query.</summary>
     /// <returns>
-    /// The names or ids of the engines, the query for them, and only the filters in it as a JSON text. No names mean all engines.
+    /// The selected engine names or IDs (empty for all engines), the query to forward, and the remaining filters as JSON.
     /// </returns>
     /// <exception cref="EngineApiException">The filters are not valid.</exception>
     public static (IReadOnlyList<string> Engines, QueryString Query, string Filters) Split(IQueryCollection query)

@@ -11,7 +11,7 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
-/// <summary>The engines of the cluster. Sends requests to one, several or all of them. Thread-safe.</summary>
+/// <summary>Manages the cluster's engines and sends requests to one or more of them. This class is thread-safe.</summary>
 internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
 {
     private readonly Lock _lock = new();
@@ -19,7 +19,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     private readonly StandaloneSwarmOptions _options;
     private bool _isDisposed;
 
-    /// <summary>Creates the cluster. Does not connect to the engines yet.</summary>
+    /// <summary>Creates the cluster without connecting to the engines.</summary>
     public StandaloneCluster(IOptions<StandaloneSwarmOptions> options, IHttpForwarder forwarder, TimeProvider time, ILoggerFactory loggers)
     {
         _options = options.Value;
@@ -29,25 +29,25 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         Members = [.. _options.Engines.Select(engine => new EngineMember(engine, _options, this, forwarder, time, Logger))];
     }
 
-    /// <summary>Gets the logger of this package.</summary>
+    /// <summary>Gets the package's logger.</summary>
     public ILogger Logger { get; }
 
     /// <summary>Gets the clock.</summary>
     public TimeProvider Time { get; }
 
-    /// <summary>Gets the strategy for new containers.</summary>
+    /// <summary>Gets the placement strategy for new containers.</summary>
     public PlacementStrategy Strategy => _options.Strategy;
 
-    /// <summary>Gets all engines, in the order of the options.</summary>
+    /// <summary>Gets all engines in the configured order.</summary>
     public IReadOnlyList<EngineMember> Members { get; }
 
-    /// <summary>Gets the first engine that is ready. It builds images, and connects to registries.</summary>
+    /// <summary>Gets the first ready engine, which handles image builds and registry requests.</summary>
     /// <exception cref="EngineApiException">No engine is ready.</exception>
     public EngineMember First => GetReady()[0];
 
     /// <summary>
-    /// Connects to the engines. Waits for the first attempt of each engine, so that the first client gets complete lists. An engine that
-    /// does not respond does not prevent the start.
+    /// Connects to the engines and waits for each one's first attempt, so that the first client gets complete lists. An unreachable engine
+    /// doesn't prevent startup.
     /// </summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -77,7 +77,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         }
     }
 
-    /// <summary>Reads or changes the state of the cluster. The function must return immediately.</summary>
+    /// <summary>Reads or modifies the cluster state under the lock. The function must not block.</summary>
     public T Use<T>(Func<EngineTable, T> use)
     {
         lock (_lock)
@@ -86,7 +86,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         }
     }
 
-    /// <summary>Changes the state of the cluster. The action must return immediately.</summary>
+    /// <summary>Modifies the cluster state under the lock. The action must not block.</summary>
     public void Change(Action<EngineTable> change)
     {
         lock (_lock)
@@ -95,11 +95,11 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the engine with an address from the options.</summary>
+    /// <summary>Gets an engine by its configured address.</summary>
     public EngineMember GetMember(string address) => Members.First(m => m.Address == address);
 
     /// <summary>Gets the engines that are ready.</summary>
-    /// <param name="names">The names or ids of the engines. None means all.</param>
+    /// <param name="names">The engine names or IDs to include, or null or empty for all engines.</param>
     /// <exception cref="EngineApiException">No engine is ready.</exception>
     public IReadOnlyList<EngineMember> GetReady(IReadOnlyList<string>? names = null)
     {
@@ -113,10 +113,10 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         return names is not { Count: > 0 } ? ready : [.. ready.Where(m => names.Contains(m.Details!.Name) || names.Contains(m.Details.Id))];
     }
 
-    /// <summary>Sends a list request of a client to all engines.</summary>
-    /// <param name="request">The request. The filter <c>node</c> selects the engines.</param>
-    /// <param name="path">The path without a version.</param>
-    /// <returns>The responses. Engines that fail are missing.</returns>
+    /// <summary>Fans a client's list request out to all engines.</summary>
+    /// <param name="request">The request. Its <c>node</c> filter selects the engines.</param>
+    /// <param name="path">The path, without the version prefix.</param>
+    /// <returns>The responses from the engines that succeeded.</returns>
     /// <exception cref="EngineApiException">All engines returned an error.</exception>
     public async Task<IReadOnlyList<EngineResult>> GetAllAsync(EngineRequest request, string path)
     {
@@ -125,13 +125,13 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         return members.Count == 0 ? [] : await SendAllAsync(request, members, EngineCall.Get(path + query), _options.ResponseTimeout);
     }
 
-    /// <summary>Sends a request to several engines at the same time.</summary>
-    /// <param name="request">The request of the client.</param>
-    /// <param name="members">The engines. At least one.</param>
-    /// <param name="call">The request to the engines.</param>
+    /// <summary>Sends a request to several engines concurrently.</summary>
+    /// <param name="request">The client request.</param>
+    /// <param name="members">The target engines. Must not be empty.</param>
+    /// <param name="call">The request to send to each engine.</param>
     /// <param name="limit">The timeout.</param>
     /// <returns>The successful responses with a JSON body.</returns>
-    /// <exception cref="EngineApiException">All engines returned an error. The client gets the first one.</exception>
+    /// <exception cref="EngineApiException">All engines failed. The first error is passed on to the client.</exception>
     public static async Task<IReadOnlyList<EngineResult>> SendAllAsync(
         EngineRequest request,
         IReadOnlyList<EngineMember> members,
@@ -147,9 +147,9 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Finds all engines that have an object.</summary>
-    /// <param name="request">The request of the client.</param>
-    /// <param name="path">The path of the object without a version.</param>
-    /// <returns>The descriptions of the object.</returns>
+    /// <param name="request">The client request.</param>
+    /// <param name="path">The object's path, without the version prefix.</param>
+    /// <returns>The response from each engine that has the object.</returns>
     public async Task<IReadOnlyList<EngineResult>> FindAllAsync(EngineRequest request, string path)
     {
         (EngineResult? Result, EngineApiException?)[] all = await Task.WhenAll(
@@ -158,10 +158,10 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         return [.. all.Select(static a => a.Result).OfType<EngineResult>()];
     }
 
-    /// <summary>Finds one engine that has an object. Does not wait for slower engines.</summary>
-    /// <param name="request">The request of the client.</param>
-    /// <param name="path">The path of the object without a version.</param>
-    /// <returns>The engine. Null if no engine has the object.</returns>
+    /// <summary>Finds the first engine to report having an object, without waiting for the others.</summary>
+    /// <param name="request">The client request.</param>
+    /// <param name="path">The object's path, without the version prefix.</param>
+    /// <returns>The engine, or null if none has the object.</returns>
     public async Task<EngineMember?> FindFirstAsync(EngineRequest request, string path)
     {
         var searches = GetReady().Select(member => SendAsync(request, member, EngineCall.Get(path), _options.ResponseTimeout)).ToArray();
@@ -176,7 +176,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         return null;
     }
 
-    /// <summary>Gets the states of all engines.</summary>
+    /// <summary>Gets the status of every engine.</summary>
     public IReadOnlyList<EngineStatus> Describe() =>
         [
             .. Members.Select(member =>
@@ -221,17 +221,17 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 }
 
-/// <summary>The successful response of one of several engines.</summary>
-/// <param name="Engine">What the engine reported about itself.</param>
+/// <summary>One engine's successful response to a fan-out request.</summary>
+/// <param name="Engine">The details reported by the engine.</param>
 /// <param name="Json">The body.</param>
 internal sealed record EngineResult(EngineMember Member, EngineDetails Engine, JsonNode Json);
 
-/// <summary>The state of an engine for <c>docker info</c>.</summary>
-/// <param name="Address">The address from the options.</param>
-/// <param name="Problem">The last problem. Empty if there is none.</param>
-/// <param name="Details">What the engine reported about itself. Null if it has never responded.</param>
+/// <summary>An engine's status, as shown by <c>docker info</c>.</summary>
+/// <param name="Address">The configured address.</param>
+/// <param name="Problem">The last error, or an empty string if there is none.</param>
+/// <param name="Details">The details reported by the engine, or null if it has never connected.</param>
 /// <param name="Containers">The states of its containers, for example <c>running</c>.</param>
-/// <param name="Reserved">The resources that its containers reserve.</param>
+/// <param name="Reserved">The resources reserved by its containers.</param>
 internal sealed record EngineStatus(
     string Address,
     EngineState State,

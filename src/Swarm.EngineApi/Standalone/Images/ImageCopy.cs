@@ -5,18 +5,15 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Images;
 
-/// <summary>
-/// Copies an image from one engine to another. So an image that was built or loaded on one engine can run on all of them, without a
-/// registry.
-/// </summary>
+/// <summary>Copies images between engines, so that an image built or loaded on one can run on the others without a registry.</summary>
 internal static class ImageCopy
 {
-    /// <summary>Copies an image to an engine, if another engine with the same platform has it.</summary>
-    /// <param name="cluster">The engines.</param>
+    /// <summary>Copies an image to the target engine from any engine on the same platform that has it.</summary>
+    /// <param name="cluster">The cluster.</param>
     /// <param name="request">The request that needs the image.</param>
-    /// <param name="image">The name or id of the image.</param>
-    /// <param name="target">The engine that does not have the image.</param>
-    /// <returns>False if the engine still does not have it.</returns>
+    /// <param name="image">The image name or ID.</param>
+    /// <param name="target">The engine to copy the image to.</param>
+    /// <returns>True if the image was copied.</returns>
     public static async Task<bool> TryCopyAsync(StandaloneCluster cluster, EngineRequest request, string image, EngineMember target)
     {
         if (image.Length == 0)

@@ -9,12 +9,11 @@ using Swarm.EngineApi.Standalone.Engines;
 namespace Swarm.EngineApi.Standalone.Images;
 
 /// <summary>
-/// Pulls an image on all engines at the same time. It is enough if one of them gets the image, because containers can run on all engines
-/// then (<see cref="ImageCopy"/>).
+/// Pulls an image on all engines concurrently. Only one pull has to succeed, because <see cref="ImageCopy"/> can supply the other engines.
 /// </summary>
 internal static class ImagePull
 {
-    /// <summary>Handles <c>POST /images/create</c> with the name of an image.</summary>
+    /// <summary>Handles <c>POST /images/create</c> requests that name an image.</summary>
     public static async Task PullAsync(StandaloneCluster cluster, EngineRequest request)
     {
         LongRequest.RemoveLimits(request.Http);
@@ -29,7 +28,7 @@ internal static class ImagePull
         );
         if (!request.Http.Response.HasStarted && Array.Find(pulls, static p => p.Error is not null).Error is { } first)
         {
-            // No engine has started to pull, so the client can get an ordinary error response.
+            // Nothing has been streamed yet, so a regular error response is still possible.
             throw first;
         }
 
@@ -85,7 +84,7 @@ internal static class ImagePull
         }
     }
 
-    // Several engines write at the same time.
+    // Serializes concurrent writes from multiple engines.
     private sealed class Output(EngineRequest request) : IDisposable
     {
         private readonly SemaphoreSlim _one = new(1);
@@ -113,19 +112,17 @@ internal static class ImagePull
     }
 }
 
-/// <summary>
-/// Summarizes the progress of one engine that pulls an image, so that the client shows one line for each engine. Not thread-safe.
-/// </summary>
+/// <summary>Aggregates an engine's pull progress so that the client shows one line per engine. This class is not thread-safe.</summary>
 internal sealed class PullProgress(EngineDetails engine)
 {
     private readonly Dictionary<string, (long Current, long Total)> _layers = new(StringComparer.Ordinal);
     private long _percentage = -1;
 
-    /// <summary>Gets the error that ended the pull. Empty if there is none.</summary>
+    /// <summary>Gets the error message if the pull failed, or an empty string.</summary>
     public string Error { get; private set; } = "";
 
-    /// <summary>Reads a line of the engine.</summary>
-    /// <returns>The line for the client. Null if nothing changed that the client must show.</returns>
+    /// <summary>Processes a progress line from the engine.</summary>
+    /// <returns>The line to send to the client, or null if there is nothing new to show.</returns>
     public JsonObject? Read(JsonNode? line)
     {
         if (line.GetText("error") is { Length: > 0 } error)
@@ -141,21 +138,21 @@ internal sealed class PullProgress(EngineDetails engine)
             return ShowDownload();
         }
 
-        // The lines without progress are the name of the image, its digest and the result.
+        // Forward only the lines that report the image name, digest and result.
         return layer.Length == 0 || line.GetText("status").StartsWith("Pulling from", StringComparison.Ordinal)
             ? Show(line.GetText("status"))
             : null;
     }
 
-    /// <summary>Ends the pull with an error.</summary>
-    /// <returns>The line for the client.</returns>
+    /// <summary>Marks the pull as failed.</summary>
+    /// <returns>The line to send to the client.</returns>
     public JsonObject Fail(string error)
     {
         Error = error;
         return Show($"Failed: {error}");
     }
 
-    // Engines send many lines each second. The client needs only those that change a number.
+    // Engines send many updates per second. Forward only those that change the percentage.
     private JsonObject? ShowDownload()
     {
         long current = _layers.Values.Sum(static l => l.Current);

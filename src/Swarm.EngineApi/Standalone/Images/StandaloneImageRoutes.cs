@@ -7,7 +7,7 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Images;
 
-/// <summary>The routes of images. All engines pull an image. Images that are built or loaded are on the first engine.</summary>
+/// <summary>Handles the image routes. Pulls go to all engines; builds and loads go to the first engine.</summary>
 internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
 {
     private const string Start = "/images/";
@@ -45,7 +45,7 @@ internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
         await member.ForwardAsync(request, $"{Start}{image}/{action}");
     }
 
-    // One engine must have all images.
+    // All requested images must be on the same engine.
     private async Task SaveAsync(EngineRequest request)
     {
         string[] images = [.. request.Http.Request.Query["names"].OfType<string>()];
@@ -86,7 +86,7 @@ internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
             return;
         }
 
-        // Each engine reports the same names and layers.
+        // Deduplicate, because every engine reports the same tags and layers.
         IEnumerable<JsonNode?> removed = replies.SelectMany(static r => r.GetResult().AsItems());
         await request.WriteJsonAsync(removed.DistinctBy(static item => item is null ? "" : JsonFields.WriteText(item)).ToJson());
     }
@@ -103,11 +103,11 @@ internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
     private static EngineApiException Missing(string image) => new(StatusCodes.Status404NotFound, $"No such image: {image}");
 }
 
-/// <summary>Merges the images of all engines into one list. An image that several engines have is listed once.</summary>
+/// <summary>Merges the image lists from all engines, removing duplicates.</summary>
 internal static class ImageList
 {
-    /// <summary>Merges lists. The newest images are first.</summary>
-    /// <param name="lists">The responses of the engines.</param>
+    /// <summary>Merges image lists, newest first.</summary>
+    /// <param name="lists">The response from each engine.</param>
     public static JsonArray Merge(IEnumerable<JsonNode> lists)
     {
         var images = new Dictionary<string, JsonObject>(StringComparer.Ordinal);
@@ -133,14 +133,14 @@ internal static class ImageList
     {
         string[] names = [.. known.GetItems(field).Concat(image.GetItems(field)).Select(static n => n.AsText()).Distinct()];
 
-        // An image without names has null on some engines, and an empty list on others.
+        // For untagged images, some engines report null and others an empty list.
         if (names.Length > 0)
         {
             known[field] = new JsonArray([.. names.Select(static n => (JsonNode?)n)]);
         }
     }
 
-    // The number is -1 if the engine did not count them.
+    // Engines report -1 when they haven't counted the containers.
     private static void AddContainers(JsonObject known, JsonObject image)
     {
         long containers = image.GetNumber("Containers");

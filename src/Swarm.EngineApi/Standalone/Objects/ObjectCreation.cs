@@ -10,22 +10,22 @@ using Swarm.EngineApi.Standalone.Engines;
 namespace Swarm.EngineApi.Standalone.Objects;
 
 /// <summary>
-/// Creates networks and volumes. Each of them exists on one engine, and its containers run there. All networks and volumes of a Compose
-/// project get the same engine, because one container can use several of them. So do those without a project.
+/// Creates networks and volumes. Each lives on one engine, where its containers must also run. Because a container can use several of them,
+/// those in the same Compose project (or in no project) are placed on the same engine where possible.
 /// </summary>
 internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
 {
     private const string ProjectLabel = "com.docker.compose.project";
 
-    // The engine adds this label to volumes without a name.
+    // The engine sets this label on anonymous volumes.
     private const string AnonymousLabel = "com.docker.volume.anonymous";
 
     private readonly SemaphoreSlim _one = new(1);
 
     /// <summary>Creates an object on a suitable engine.</summary>
-    /// <param name="path">The path of the list: <c>/networks/</c> or <c>/volumes/</c>.</param>
-    /// <param name="json">The body of the request.</param>
-    /// <param name="driverType">The type of the driver in the list of plugins. Empty if each engine has the driver.</param>
+    /// <param name="path">The collection path: <c>/networks/</c> or <c>/volumes/</c>.</param>
+    /// <param name="json">The request body.</param>
+    /// <param name="driverType">The driver's plugin type, or an empty string if every engine has the driver.</param>
     /// <exception cref="EngineApiException">No engine is suitable.</exception>
     public async Task CreateAsync(EngineRequest request, string path, JsonObject json, string driverType)
     {
@@ -36,7 +36,7 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
             json["Name"] = name;
         }
 
-        // One after the other. Otherwise, two objects of a new project could get different engines.
+        // Create one object at a time, or a new project's objects could land on different engines.
         await _one.WaitAsync(request.Aborted);
         try
         {
@@ -54,7 +54,7 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
 
     public void Dispose() => _one.Dispose();
 
-    // Uses the same rules as for a container. Networks and volumes need no resources.
+    // Reuses container placement, but releases the reservation because networks and volumes need no resources.
     private EngineMember Select(JsonObject json, string driverType, List<EngineCondition> conditions)
     {
         JsonObject host = driverType == "Volume" ? new JsonObject { ["VolumeDriver"] = json.GetText("Driver") } : new JsonObject();

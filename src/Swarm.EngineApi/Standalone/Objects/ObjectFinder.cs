@@ -8,11 +8,11 @@ namespace Swarm.EngineApi.Standalone.Objects;
 /// <summary>Finds the engines that have a network or volume.</summary>
 internal static class ObjectFinder
 {
-    /// <summary>Finds the object on each engine.</summary>
-    /// <param name="cluster">The engines.</param>
-    /// <param name="path">The path of the list: <c>/networks/</c> or <c>/volumes/</c>.</param>
-    /// <param name="reference">The name or id, for example <c>shop</c> or <c>node-1/bridge</c>.</param>
-    /// <returns>The descriptions of the object. None if no engine has it.</returns>
+    /// <summary>Looks up an object on every engine.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="path">The collection path: <c>/networks/</c> or <c>/volumes/</c>.</param>
+    /// <param name="reference">The name or ID, for example <c>shop</c> or <c>node-1/bridge</c>.</param>
+    /// <returns>The response from each engine that has the object.</returns>
     public static async Task<IReadOnlyList<EngineResult>> FindObjectsAsync(
         this StandaloneCluster cluster,
         EngineRequest request,
@@ -24,17 +24,17 @@ internal static class ObjectFinder
         IReadOnlyList<EngineResult> found = name.Length == 0 ? [] : await cluster.FindAllAsync(request, path + EngineCall.Escape(name));
         EngineResult[] all = [.. found.Where(r => engine.Length == 0 || r.Engine.Name == engine)];
 
-        // Engines also accept the start of an id. A complete name has priority.
+        // Engines also match ID prefixes, so prefer exact matches.
         EngineResult[] exact = Array.FindAll(all, r => r.Json.GetText("Name") == name || r.Json.GetText("Id") == name);
         return exact.Length > 0 ? exact : all;
     }
 
-    /// <summary>Finds one object for a change.</summary>
-    /// <param name="cluster">The engines.</param>
-    /// <param name="path">The path of the list: <c>/networks/</c> or <c>/volumes/</c>.</param>
-    /// <param name="reference">The name or id.</param>
-    /// <param name="missing">The error if no engine has the object.</param>
-    /// <exception cref="EngineApiException">No engine or several engines have the object.</exception>
+    /// <summary>Resolves a reference to a single object.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="path">The collection path: <c>/networks/</c> or <c>/volumes/</c>.</param>
+    /// <param name="reference">The name or ID.</param>
+    /// <param name="missing">The exception to throw if no engine has the object.</param>
+    /// <exception cref="EngineApiException">The object doesn't exist, or the reference is ambiguous.</exception>
     public static async Task<EngineResult> FindObjectAsync(
         this StandaloneCluster cluster,
         EngineRequest request,

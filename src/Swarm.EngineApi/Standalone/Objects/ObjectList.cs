@@ -5,12 +5,12 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
-/// <summary>Merges the networks or volumes of all engines into one list.</summary>
+/// <summary>Merges the network or volume lists from all engines.</summary>
 internal static class ObjectList
 {
     /// <summary>
-    /// Merges lists. If several engines have an object with the same name, the names start with the engine: <c>node-1/bridge</c>. Objects
-    /// that all engines share are listed once.
+    /// Merges lists, prefixing duplicate names with the engine name, as in <c>node-1/bridge</c>. Objects shared by all engines are listed
+    /// once.
     /// </summary>
     public static JsonArray Merge(IEnumerable<(EngineDetails Engine, IEnumerable<JsonNode?> Items)> lists)
     {
@@ -32,6 +32,6 @@ internal static class ObjectList
         return all.Select(static o => o.Item).ToJson();
     }
 
-    /// <summary>Gets whether all engines share an object, for example a volume on a network storage.</summary>
+    /// <summary>Determines whether an object is shared by all engines, such as a volume on network storage.</summary>
     public static bool IsShared(JsonNode item) => item.GetText("Scope") is "global" or "swarm";
 }

@@ -7,10 +7,10 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
-/// <summary>The routes of networks. A network connects containers of one engine.</summary>
+/// <summary>Handles the network routes. A network connects only containers on the same engine.</summary>
 internal sealed class StandaloneNetworkRoutes(StandaloneCluster cluster, ObjectCreation creation)
 {
-    /// <summary>The start of the path of a network.</summary>
+    /// <summary>The path prefix for networks.</summary>
     public const string Start = "/networks/";
 
     public static void Map(RouteGroup<StandaloneNetworkRoutes> routes)
@@ -40,7 +40,7 @@ internal sealed class StandaloneNetworkRoutes(StandaloneCluster cluster, ObjectC
         await creation.CreateAsync(request, Start, body, driverType: "");
     }
 
-    // Several engines have networks such as "bridge". Without the name of an engine, the first one responds.
+    // Networks such as "bridge" exist on several engines. Use the first unless the reference names an engine.
     private async Task InspectAsync(EngineRequest request)
     {
         string reference = request.GetReference();
@@ -53,7 +53,7 @@ internal sealed class StandaloneNetworkRoutes(StandaloneCluster cluster, ObjectC
         await found[0].Member.ForwardAsync(request, Start + found[0].Json.GetText("Id"));
     }
 
-    // The container selects the engine.
+    // The request goes to the container's engine.
     private async Task ConnectAsync(EngineRequest request)
     {
         (string reference, string action) = request.SplitPath();

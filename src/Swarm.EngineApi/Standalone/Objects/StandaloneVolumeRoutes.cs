@@ -7,10 +7,10 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
-/// <summary>The routes of volumes. A volume contains files on one engine, and its containers run there.</summary>
+/// <summary>Handles the volume routes. A volume lives on one engine, and containers that use it run there.</summary>
 internal sealed class StandaloneVolumeRoutes(StandaloneCluster cluster, ObjectCreation creation)
 {
-    /// <summary>The start of the path of a volume.</summary>
+    /// <summary>The path prefix for volumes.</summary>
     public const string Start = "/volumes/";
 
     public static void Map(RouteGroup<StandaloneVolumeRoutes> routes)
@@ -34,7 +34,7 @@ internal sealed class StandaloneVolumeRoutes(StandaloneCluster cluster, ObjectCr
         );
     }
 
-    // As on one engine, a second request for the same name returns the existing volume.
+    // As with a single engine, creating a volume that already exists returns that volume.
     private async Task CreateAsync(EngineRequest request)
     {
         JsonObject body = await request.ReadObjectAsync();

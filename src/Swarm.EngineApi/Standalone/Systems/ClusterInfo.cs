@@ -8,17 +8,17 @@ using Swarm.EngineApi.Standalone.Engines;
 namespace Swarm.EngineApi.Standalone.Systems;
 
 /// <summary>
-/// Describes the cluster like one large engine, for <c>docker info</c>. Also lists the engines, in the form of the first Swarm.
+/// Presents the cluster to <c>docker info</c> as one large engine, and lists the individual engines in Classic Swarm's format.
 /// </summary>
 internal static class ClusterInfo
 {
     private static readonly string[] Sums = ["Images", "NCPU", "MemTotal"];
     private static readonly string[] SizeUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
-    /// <summary>Merges the responses of the engines to <c>GET /info</c>.</summary>
+    /// <summary>Merges the engines' <c>GET /info</c> responses.</summary>
     /// <param name="name">The name of this machine.</param>
-    /// <param name="infos">The responses. Fields that have no sum have the value of the first engine.</param>
-    /// <param name="engines">The states of all engines.</param>
+    /// <param name="infos">The responses. Fields that aren't summed are taken from the first engine.</param>
+    /// <param name="engines">The status of every engine.</param>
     public static JsonObject Merge(
         string name,
         PlacementStrategy strategy,
@@ -39,7 +39,7 @@ internal static class ClusterInfo
         info["ContainersPaused"] = Count(containers, "paused");
         info["ContainersStopped"] = containers.Length - Count(containers, "running") - Count(containers, "paused");
 
-        // These describe one engine only.
+        // These fields only make sense for a single engine.
         info["Driver"] = "";
         info["DriverStatus"] = null;
         info["Labels"] = new JsonArray();
@@ -54,7 +54,7 @@ internal static class ClusterInfo
         return info;
     }
 
-    /// <summary>Lists the engines. Programs that know the first Swarm read these lines.</summary>
+    /// <summary>Lists the engines in the format that Classic Swarm tools parse.</summary>
     public static IEnumerable<(string Name, string Value)> Describe(PlacementStrategy strategy, IReadOnlyList<EngineStatus> engines)
     {
         yield return ("Strategy", strategy.ToString().ToLowerInvariant());

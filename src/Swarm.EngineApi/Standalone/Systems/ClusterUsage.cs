@@ -6,10 +6,10 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Systems;
 
-/// <summary>Adds the results of several engines: the used disk space, and the objects that they removed.</summary>
+/// <summary>Aggregates disk usage and prune results from multiple engines.</summary>
 internal static class ClusterUsage
 {
-    /// <summary>Merges objects. Numbers are added, and lists are joined. Other fields have the value of the first engine.</summary>
+    /// <summary>Merges results by summing numbers and concatenating lists. Other fields are taken from the first engine.</summary>
     public static JsonObject Merge(IEnumerable<(EngineDetails Engine, JsonNode Result)> results)
     {
         JsonObject? all = null;

@@ -6,7 +6,7 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Systems;
 
-/// <summary>Describes the versions of the API and of all engines, for <c>docker version</c>.</summary>
+/// <summary>Reports the API and engine versions for <c>docker version</c>.</summary>
 internal static class ClusterVersion
 {
     /// <summary>Creates the response to <c>GET /version</c>.</summary>

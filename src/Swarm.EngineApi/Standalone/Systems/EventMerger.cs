@@ -8,10 +8,12 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Systems;
 
-/// <summary>Sends the events of all engines in one stream. An engine that was gone continues with the events after its last one.</summary>
+/// <summary>
+/// Merges the events from all engines into one stream. When an engine reconnects, its stream resumes after the last event received.
+/// </summary>
 internal static class EventMerger
 {
-    // If the client reads too slowly, the engines wait. So the stream needs little memory.
+    // Bounds memory use by applying backpressure to the engines when the client is slow.
     private const int MaxPendingEvents = 256;
 
     /// <summary>Handles <c>GET /events</c>.</summary>
@@ -22,7 +24,7 @@ internal static class EventMerger
         long? until = UnixTime.Parse(request.Query("until"));
         using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
 
-        // The streams are open before the response starts, so the client misses no later event.
+        // Open the streams before starting the response, so that the client misses no subsequent events.
         IEnumerable<EngineMember> members = names.Count > 0 ? cluster.GetReady(names) : cluster.Members;
         EngineStream[] streams = await Task.WhenAll(
             members.Select(async member =>
@@ -69,7 +71,7 @@ internal static class EventMerger
         }
     }
 
-    // An engine ends a stream with an end itself.
+    // When "until" is set, the engine closes the stream itself, so don't reconnect.
     private static async Task ReadAsync(
         EngineStream stream,
         long since,
@@ -90,13 +92,13 @@ internal static class EventMerger
     private sealed record EngineStream(EngineMember Member, EngineEventReader Events, Stream? First);
 }
 
-/// <summary>Adds the engine to its events, as the first Swarm did.</summary>
+/// <summary>Tags events with their source engine, as Classic Swarm did.</summary>
 internal static class EventLine
 {
-    /// <summary>Changes an event.</summary>
-    /// <param name="line">The event as JSON text.</param>
+    /// <summary>Adds the engine's ID, IP address and name to an event.</summary>
+    /// <param name="line">The event as JSON.</param>
     /// <param name="engine">The engine that sent it.</param>
-    /// <returns>The event with a line end.</returns>
+    /// <returns>The event, terminated by a newline.</returns>
     public static ReadOnlyMemory<byte> Change(ReadOnlySpan<byte> line, EngineDetails engine)
     {
         JsonNode message = JsonFields.Parse(line) ?? new JsonObject();

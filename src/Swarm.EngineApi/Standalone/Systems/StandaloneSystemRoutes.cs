@@ -6,13 +6,13 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Systems;
 
-/// <summary>The routes that describe the cluster, and the routes that one engine handles for all.</summary>
+/// <summary>Handles the cluster-wide system routes, including those delegated to a single engine.</summary>
 internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
 {
-    // The first engine builds images. All requests of a build must reach the same engine.
+    // These go to the first engine, because all requests for a build must reach the same one.
     private static readonly string[] FirstEngine = ["/auth", "/build", "/build/cancel", "/session", "/grpc"];
 
-    // All engines remove their unused objects.
+    // Prune requests go to every engine.
     private static readonly string[] Prunes = ["/containers/prune", "/images/prune", "/networks/prune", "/volumes/prune", "/build/prune"];
 
     public static void Map(RouteGroup<StandaloneSystemRoutes> routes)
@@ -36,7 +36,7 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
             routes.Post(path, (r, request) => r.SumAsync(request, HttpMethod.Post, path));
         }
 
-        // Clients that try several kinds of objects continue after an error with "not supported".
+        // Clients that probe several object kinds move on to the next if the error contains "not supported".
         routes.Other(
             static (_, request) =>
                 throw new EngineApiException(
@@ -53,7 +53,7 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
 
     private Task ForwardToFirstAsync(EngineRequest request, string path) => cluster.First.ForwardAsync(request, path);
 
-    // Sends a request to all engines, and adds their results. An engine with many images needs minutes.
+    // Aggregates the results from all engines. There is no timeout, because an engine with many images can take minutes.
     private async Task SumAsync(EngineRequest request, HttpMethod method, string path)
     {
         var call = new EngineCall(method, path + request.Http.Request.QueryString);
@@ -66,7 +66,7 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
         await request.WriteJsonAsync(ClusterUsage.Merge(results.Select(static r => (r.Engine, r.Json))));
     }
 
-    // Also works if no engine responds, because the response explains why.
+    // Must succeed even when every engine is down, because this response tells the user why.
     private async Task DescribeAsync(EngineRequest request)
     {
         IReadOnlyList<EngineResult> infos = cluster.Members.Any(static m => m.Status.State == EngineState.Ready)

@@ -14,7 +14,8 @@ internal sealed partial class ClaimController : ISuspectSource
     // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
     private const int QuarantinesBeforePause = 3;
 
-    // The leases whose deaths failed or quarantined work has caused. If a new leader loses them, the other suspects only stay isolated.
+    // Leases whose crashes were attributed to failed or quarantined work. Losing this set on failover only leaves the other suspects
+    // isolated.
     private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
 
     public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
@@ -97,7 +98,7 @@ internal sealed partial class ClaimController : ISuspectSource
         {
             if (fate == Fate.Died && claim.Crashes.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
             {
-                // A new poison job can cause the crash that quarantines a key, so that crash acquits nobody.
+                // A new poison job may have caused the crash that quarantines a key, so that crash does not clear other suspects.
                 _explainedDeaths.UnionWith(
                     ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.DeadLeaseIds, leaseId] : claim.Crashes.DeadLeaseIds
                 );
@@ -107,7 +108,8 @@ internal sealed partial class ClaimController : ISuspectSource
         }
     }
 
-    // If the node continues with an earlier lease, this one belonged to a copy of its directory. No later lease would tell its fate.
+    // If the node is still using an earlier lease, this one came from a copy of its state directory, and no later lease will reveal whether
+    // it crashed.
     private Fate FindFate(HostIndex host) =>
         host.Fate == Fate.Unknown
         && _index.Hosts.Values.Any(other =>
@@ -120,7 +122,7 @@ internal sealed partial class ClaimController : ISuspectSource
     {
         if (_replicas.HasNewCulprit)
         {
-            // A replica does not know the leases of its hosts. Acquitting too many jobs is safe, because each is acquitted only once.
+            // Replicas do not track their hosts' leases. Clearing too many jobs is safe, because each can be cleared only once.
             _explainedDeaths.UnionWith(_index.WithDeaths.SelectMany(static claim => claim.DeadLeaseIds));
             _replicas.HasNewCulprit = false;
         }
@@ -140,7 +142,7 @@ internal sealed partial class ClaimController : ISuspectSource
         return true;
     }
 
-    // The process has returned. It still runs these jobs, or reports their end.
+    // A process that has reconnected is either still running its long jobs or will report their results.
     private bool TryMoveLongClaims(IControllerContext context, HostIndex host)
     {
         HostLease lost = host.Lease;
@@ -170,7 +172,7 @@ internal sealed partial class ClaimController : ISuspectSource
         host.IsEndKnown = true;
     }
 
-    // Suspect jobs and trials exclude each other. Jobs go first, because most finish at once, while trials follow each other without a gap.
+    // Suspect jobs and isolation trials are mutually exclusive. Jobs go first because most finish quickly, whereas trials run back to back.
     private bool TryStartSuspectJobs(IControllerContext context) =>
         _index
             .Work.Values.Where(static work => work is { Rules.IsJob: true, Suspects.Count: > 0 })

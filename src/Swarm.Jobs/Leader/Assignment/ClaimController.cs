@@ -8,23 +8,25 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>Gives waiting claims to hosts, takes back the claims of ended leases, and deletes what has expired. Not thread-safe.</summary>
-/// <remarks>Each method whose name begins with Try returns false if the turn has no room for more writes.</remarks>
+/// <summary>
+/// Assigns waiting claims to hosts, recovers claims from expired or released leases, and deletes expired records. Not thread-safe.
+/// </summary>
+/// <remarks>Methods prefixed with Try return false when the turn's write budget is exhausted.</remarks>
 internal sealed partial class ClaimController : IController
 {
     private const string SpreadingTimer = "spreading";
     private const int MaxNamedKeys = 3;
 
-    // A deployment or an outage must not remove work. Work that was removed from the code must not stay for ever.
+    // Long enough to outlast a deployment or outage, while still cleaning up work that was removed from the code.
     private static readonly TimeSpan UnusedWorkTime = TimeSpan.FromDays(1);
 
-    // So many ended jobs are deleted in one log entry.
+    // Delay deletions so that they are batched into one log entry.
     private static readonly TimeSpan DeletionDelay = TimeSpan.FromSeconds(1);
 
-    // The status of the managers and the space of other work are no inputs of a work.
+    // Changes in manager status or in other work's storage usage do not trigger a check, so poll for them.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
 
-    // A deployment or the replacement of a manager is shorter.
+    // Longer than a deployment or manager replacement takes.
     private static readonly TimeSpan StuckTime = TimeSpan.FromMinutes(5);
 
     // Long enough for the only host of a job kind to restart.
@@ -161,7 +163,7 @@ internal sealed partial class ClaimController : IController
 
         return context.TryChangeAll(ended.TakeWhile(CanDelete), static (claims, claim) =>
         {
-            // The followers of a failed job still wait for it.
+            // A failed job's continuations are still waiting for it.
             if (claim.State == State.Failed)
             {
                 claims.Delete(claim);
@@ -172,7 +174,7 @@ internal sealed partial class ClaimController : IController
             }
         });
 
-        // A schedule and the followers must first see how the job has ended.
+        // Keep the job until its schedule and continuations have observed its outcome.
         bool CanDelete(ClaimEntry entry) =>
             entry.Due + delay <= context.Now
             && !(entry.ScheduleId is { } id && work.Schedules.Changed.Contains(id))
@@ -266,7 +268,7 @@ internal sealed partial class ClaimController : IController
             return true;
         }
 
-        // A long queue must not use all turns.
+        // Keep a long queue from starving the others.
         _index.ChangedWork.Rotate();
         return false;
     }
@@ -404,7 +406,7 @@ internal sealed partial class ClaimController : IController
         return newest?.GetOffer(work).KeepFailedMs is > 0 and var keep ? TimeSpan.FromMilliseconds(keep) : null;
     }
 
-    // Only results and failures make queues grow as they run. The retention of results ends, and failures have their handler.
+    // Running jobs add data only through results and failures. Both drain eventually: results expire, and failures are handled.
     private bool LacksSpace(IControllerContext context, WorkIndex work) =>
         (work.ResultBytes > work.Bytes / 10 && IsOverfull(context, work))
         || (_index.Work.GetValueOrDefault(work.FailureQueue) is { Status.HandlesFailures: true } failures && IsOverfull(context, failures));
@@ -420,7 +422,7 @@ internal sealed partial class ClaimController : IController
         WaitReason lasting = Array.Find(reasons, reason => work.Rules.IsJob ? MayNeverEnd(reason) : reason == WaitReason.Quorum);
         work.BlockedSince = lasting == WaitReason.None ? null : work.BlockedSince ?? context.Now;
 
-        // A new leader restarts the clocks, but keeps a warning that is already stored.
+        // A new leader restarts the timers but keeps any stored warning.
         WaitReason stored = status.StuckReason;
         bool wasStuck = stored is not (WaitReason.None or WaitReason.Group or WaitReason.NoHost);
         status.StuckReason = wasStuck || work.BlockedSince + StuckTime <= context.Now ? lasting : WaitReason.None;
@@ -480,7 +482,7 @@ internal sealed partial class ClaimController : IController
         && !LacksSpace(context, work)
         && ClaimPlacement.HasRoom(work, _index.Hosts.Values);
 
-    // Whichever kind finds room, the room goes to the first jobs of the whole queue.
+    // Free capacity goes to the jobs at the head of the shared queue, regardless of which kind is being checked.
     private List<(ClaimEntry Claim, HostIndex Host)> PlanQueue(IControllerContext context, WorkIndex work)
     {
         work.Queue.Kinds.ForEach(kind => kind.EndDelays(context.Now));

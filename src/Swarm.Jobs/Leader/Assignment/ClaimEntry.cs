@@ -5,10 +5,10 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>What the controller needs of a stored claim. A change of the claim replaces the entry. Immutable.</summary>
+/// <summary>The controller's view of a stored claim, replaced whenever the claim changes. Immutable.</summary>
 internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int bytes, DateTimeOffset since)
 {
-    /// <summary>The order of a queue. A running claim is first, also if a restore has added an earlier one to its group.</summary>
+    /// <summary>Sorts by queue position. Running claims come first, even if a restore added an earlier claim to their group.</summary>
     public static readonly IComparer<ClaimEntry> InQueueOrder = Comparer<ClaimEntry>.Create(
         static (a, b) =>
         {
@@ -21,7 +21,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         }
     );
 
-    /// <summary>The order in which the jobs of a partition start.</summary>
+    /// <summary>Sorts a partition's jobs into start order.</summary>
     public static readonly IComparer<ClaimEntry> ByPriority = Comparer<ClaimEntry>.Create(
         static (a, b) => a.Priority != b.Priority ? b.Priority - a.Priority : InQueueOrder.Compare(a, b)
     );
@@ -58,20 +58,22 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public int Priority { get; } = claim.Job?.Priority ?? 0;
 
-    /// <summary>Gets the id of the claim for whose success this job waits. Empty if there is none.</summary>
+    /// <summary>Gets the predecessor's claim id, or an empty string if there is none.</summary>
     public string After => _rare?.After ?? "";
 
     /// <summary>Gets the batch whose cancellation would affect this job. Empty if it has completed or is stopping.</summary>
     public string Batch => _rare?.Batch ?? "";
 
-    /// <summary>Gets whether the job is not in its queue or its group yet, because it waits for other jobs.</summary>
+    /// <summary>Gets whether the job is kept out of its queue and group because it is waiting for other jobs.</summary>
     public bool IsHeldBack { get; } =
         claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCancelledButWaits(claim);
 
-    /// <summary>Gets whether a backup has taken the job from its host after its cancellation. The controller must end it.</summary>
+    /// <summary>
+    /// Gets whether the job was backed up while being canceled. It has no host, so the controller must complete the cancellation.
+    /// </summary>
     public bool MustEnd { get; } = IsCancelledButWaits(claim);
 
-    /// <summary>Gets whether the attempt counts for a rate, and has not reported its start.</summary>
+    /// <summary>Gets whether the attempt holds a rate limit permit and has not yet reported starting.</summary>
     public bool HasPermit { get; } = claim.Job?.Permit is not null;
 
     public string? ScheduleId => _rare?.ScheduleId;
@@ -87,12 +89,12 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public string CrashedHost => _rare?.CrashedHost ?? "";
 
-    /// <summary>Gets the number of processes that have died with this job, or may have.</summary>
+    /// <summary>Gets the number of confirmed and possible process crashes involving this claim.</summary>
     public int Suspicions => _rare?.Suspicions ?? 0;
 
     public string[] LostLeaseIds => _rare?.LostLeaseIds ?? [];
 
-    /// <summary>Gets the deaths of which another job can still acquit this one.</summary>
+    /// <summary>Gets the crashed leases that could still be attributed to another job.</summary>
     public string[] DeadLeaseIds => _rare?.DeadLeaseIds ?? [];
 
     public int ResultBytes { get; } = claim.Job?.Result.Length ?? 0;
@@ -120,12 +122,12 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool OnlyIfFree { get; } = claim.Lock is { OnlyIfFree: true };
 
-    /// <summary>Gets the end of a delay or a quarantine, the time at which an ended job is deleted, or the time of its failure.</summary>
+    /// <summary>Gets when a delay, quarantine or retention period expires or, for a failed job, when it failed.</summary>
     public DateTimeOffset? Due => _dueTicks == NotDue ? null : new DateTimeOffset(_dueTicks, TimeSpan.Zero);
 
     public bool IsOpen => State is State.Waiting or State.Running;
 
-    // Keys clear themselves in their own trials. If a second culprit were acquitted, it would crash the trial of innocent work.
+    // Keys are cleared only by passing an isolation trial. Otherwise a second faulty key could be cleared, and crash healthy work's trial.
     private static bool CanBeAcquitted(Claim claim) =>
         claim is { Job: not null, Crashes: { DeadLeaseIds.Count: > 0, WasAcquitted: false } };
 
@@ -141,7 +143,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
             _ => null,
         };
 
-    // Most jobs of a large backlog have none of these facts, and so need no memory for them.
+    // Most jobs need none of these fields, so allocating them separately saves memory in a large backlog.
     private sealed record RareFacts(
         string After,
         string Batch,

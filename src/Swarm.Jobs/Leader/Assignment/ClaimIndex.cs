@@ -8,13 +8,13 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>The claims, work and leases of the store, ordered for the decisions of <see cref="ClaimController"/>. Not thread-safe.</summary>
+/// <summary>Indexes the stored claims, work and leases for <see cref="ClaimController"/>. Not thread-safe.</summary>
 internal sealed partial class ClaimIndex(KeySpreading spreading)
 {
-    // The writer must confirm renewals of leases while a new leader reads a long queue.
+    // Load in batches so that the writer can keep confirming lease renewals while a new leader reads a long queue.
     private const int MaxLoadsPerTurn = 2_000;
 
-    // A rate with a period up to this one holds with any clocks.
+    // Rate limits with periods up to this long are enforced regardless of clock skew.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromSeconds(61);
     private static readonly TimeSpan MinOpenBatchTime = TimeSpan.FromMinutes(10);
 
@@ -26,10 +26,10 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
 
     public Dictionary<string, ClaimEntry> Claims { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the schedules, the batches and the uses of rates, by the ids of their resources.</summary>
+    /// <summary>Gets the schedules, batches and rate limit usage records, by resource id.</summary>
     public Dictionary<string, RecordEntry> Records { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the ids of jobs that have succeeded or were cancelled, and whose followers do not know this yet.</summary>
+    /// <summary>Gets the ids of successful or canceled jobs whose continuations have not been processed yet.</summary>
     public WorkQueue<string> EndedPredecessors { get; } = new();
 
     /// <summary>Gets the ids of canceled batches that may still have jobs to cancel.</summary>
@@ -42,25 +42,27 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
     /// <summary>Gets the work that the controller must check.</summary>
     public WorkQueue<string> ChangedWork { get; } = new();
 
-    /// <summary>Gets the leases that their hosts no longer use, and that the controller must check.</summary>
+    /// <summary>Gets the abandoned leases that the controller must check.</summary>
     public WorkQueue<string> GivenUpLeases { get; } = new();
 
-    /// <summary>Gets the jobs that have seen a process die.</summary>
+    /// <summary>Gets the jobs that were involved in a process crash.</summary>
     public SortedSet<ClaimEntry> WithDeaths { get; } = new(ClaimEntry.InQueueOrder);
 
     public HistoryIndex History { get; } = new();
 
-    /// <summary>Gets whether the index has all claims.</summary>
+    /// <summary>Gets whether all claims have been loaded.</summary>
     public bool IsLoaded => _unloaded is null;
 
-    /// <summary>Gets or sets whether a claim was written. The history shrinks only in such a turn, so that it needs no log entry of its own.</summary>
+    /// <summary>
+    /// Gets or sets whether a claim was written. History is pruned only in turns that already write, to avoid an extra log entry.
+    /// </summary>
     public bool HasWrites { get; set; }
 
     public long JobBytes { get; private set; }
 
     public long OtherBytes { get; private set; }
 
-    /// <summary>Reads the leases and the work. <see cref="TryLoadClaims"/> reads the claims.</summary>
+    /// <summary>Loads leases and work. Claims are loaded by <see cref="TryLoadClaims"/>.</summary>
     public void Initialize(IStoreReader head)
     {
         foreach (HostLease lease in ClaimRecords.GetAllLeases(head))
@@ -84,16 +86,16 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
         _unloaded = Array.ConvertAll(kinds, head.ResourcesByKind).SelectMany(static resources => resources).GetEnumerator();
     }
 
-    /// <summary>Gets the ids of the jobs of a queue for which other jobs wait.</summary>
+    /// <summary>Gets the ids of a queue's jobs that have continuations.</summary>
     public List<string> GetPredecessors(WorkIndex work) => [.. _followers.Keys.Where(id => Claims.GetValueOrDefault(id)?.Work == work)];
 
-    /// <summary>Gets the jobs that wait for the success of a job.</summary>
+    /// <summary>Gets a job's continuations.</summary>
     public IEnumerable<ClaimEntry> GetFollowers(string id) => _followers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
 
     /// <summary>Gets the jobs that canceling a batch would affect.</summary>
     public IEnumerable<ClaimEntry> GetBatchMembers(string id) => _batchMembers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
 
-    /// <summary>Reads the next claims that existed at the start.</summary>
+    /// <summary>Loads the next batch of claims that existed at initialization.</summary>
     /// <returns>True if the index is complete.</returns>
     public bool TryLoadClaims(IStoreReader head, ControllerTime time)
     {
@@ -113,10 +115,10 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
         return _unloaded is null;
     }
 
-    /// <summary>Moves the ends of the periods that only seem to have passed, because the clock was set forward.</summary>
+    /// <summary>Extends rate limit periods that appear expired only because the clock jumped forward.</summary>
     public void PostponeRateUses(WorkIndex work, ControllerTime time)
     {
-        // A change does not say the drift of its turn. The controller runs in the same turn.
+        // Store changes do not carry the clock drift, so record it here, in the same turn.
         while (_newRateUses.TryDequeue(out string? id))
         {
             (Records.GetValueOrDefault(id) as RecordEntry.RateUse)?.Drift = time.Drift;
@@ -148,7 +150,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
         }
     }
 
-    // A manager of another kind lets users remove a lease.
+    // Other manager implementations let users delete a lease, so treat a missing lease as released.
     private static HostLease Forget(HostLease lease) => lease.WithHasEnded(true).WithHasLongEnded(true).WithIsReleased(true);
 
     private bool Contains(string id) => Claims.ContainsKey(id) || Records.ContainsKey(id) || History.Contains(id);
@@ -250,7 +252,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
                 CanceledBatches.Add(batch.Job);
             }
 
-            // The clock of the former leader can have been behind.
+            // The previous leader's clock may have been behind.
             DateTimeOffset timeout = GetStart(batch.SinceMs).AddClamped(ClaimLimits.MaxOpenBatchTime);
             timeout = timeout > time.Since + MinOpenBatchTime ? timeout : time.Since + MinOpenBatchTime;
             DateTimeOffset? end = batch.IsClosed ? DateTimeOffset.MinValue : timeout;
@@ -261,7 +263,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
         {
             _newRateUses.Enqueue(resource.Id);
 
-            // The stored time is rounded down to a millisecond. And the clock of the former leader can have been behind.
+            // The stored time is truncated to milliseconds, and the previous leader's clock may have been behind.
             var period = TimeSpan.FromMilliseconds(use.PeriodMs + 1);
             DateTimeOffset byStamp = GetStart(use.SinceMs).AddClamped(period);
             DateTimeOffset earliest = time.Since + (period < MaxClockSkew ? period : MaxClockSkew);

@@ -7,10 +7,10 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Selects the hosts for waiting claims. Pure.</summary>
+/// <summary>Selects hosts for waiting claims, without side effects.</summary>
 internal static class ClaimPlacement
 {
-    /// <summary>Gets the hosts that get new claims of a work.</summary>
+    /// <summary>Gets the hosts that are eligible for the work's new claims.</summary>
     public static List<HostIndex> GetCandidates(WorkIndex work, IEnumerable<HostIndex> hosts)
     {
         List<HostIndex> offering = [.. hosts.Where(host => host.IsAccepting && host.Offers(work))];
@@ -20,24 +20,26 @@ internal static class ClaimPlacement
             return offering;
         }
 
-        // A killed host keeps its lease for some seconds. New claims would wait there.
+        // A killed host keeps its lease for a few seconds, and claims assigned to it would stall.
         List<HostIndex> connected = active.FindAll(static host => !host.Node.SeemsLost);
         List<HostIndex> reachable = connected.Count > 0 ? connected : active;
         List<HostIndex> well = reachable.FindAll(static host => host.Lease.Overload == Overload.None);
         return well.Count > 0 ? well : reachable;
     }
 
-    /// <summary>Gets whether a work has a ready claim, and its own limit, its queue and one of its hosts have room for it.</summary>
+    /// <summary>
+    /// Gets whether the work has a ready claim that fits its concurrency limit, its queue's limits and a host's capacity.
+    /// </summary>
     public static bool HasRoom(WorkIndex work, IEnumerable<HostIndex> hosts) =>
         work.Ready.Permitted.Count + work.Suspects.Count > 0
         && work.Queue.Room > 0
         && work.GetRoom() is null or > 0
         && GetCandidates(work, hosts).Exists(host => host.GetLoad(host.GetPool(work)) < host.GetCapacity(work));
 
-    /// <summary>Gives the first claims of a queue to the hosts with the lowest load.</summary>
-    /// <param name="kinds">The work of one queue that may start claims, and passes <see cref="HasRoom"/>. Not empty.</param>
+    /// <summary>Assigns the claims at the head of a queue to the least loaded hosts.</summary>
+    /// <param name="kinds">The queue's kinds that may start claims and satisfy <see cref="HasRoom"/>. Must not be empty.</param>
     /// <param name="hosts">All hosts.</param>
-    /// <param name="getSuspectRules">Creates the rules for the suspects of a work.</param>
+    /// <param name="getSuspectRules">Creates the placement rules for a kind's crash suspects.</param>
     /// <param name="context">Breaks ties between equal hosts.</param>
     public static List<(ClaimEntry Claim, HostIndex Host)> Plan(
         List<WorkIndex> kinds,
@@ -58,7 +60,7 @@ internal static class ClaimPlacement
         {
             SuspectPlacement? rules = getSuspectRules(work);
 
-            // Keys that wait for a trial must not hide those that can fail over now.
+            // Keys awaiting an isolation trial must not block those that can fail over now.
             int maxChecks = work.Rules.IsJob ? ClaimLimits.MaxBatch : int.MaxValue;
             foreach (ClaimEntry suspect in work.Suspects.Take(maxChecks).TakeWhile(Fits))
             {
@@ -77,7 +79,7 @@ internal static class ClaimPlacement
         List<WorkIndex> remaining = [.. kinds];
         while (plan.Count == 0 && remaining.Count > 0)
         {
-            // The plan stops at the first claim whose hosts or kind limit it has filled. The next plan leaves that kind out.
+            // Stop at the first claim whose hosts or kind are at capacity. The next plan excludes that kind.
             WorkIndex? first = null;
             foreach (ClaimEntry ready in queue.GetReady(remaining).Take(ClaimLimits.MaxBatch).TakeWhile(Fits))
             {
@@ -90,7 +92,7 @@ internal static class ClaimPlacement
                 break;
             }
 
-            // If nothing was placed, no free host can read these jobs. They must not hide other kinds.
+            // If nothing was placed, no free host can deserialize these jobs. Skip them so that they do not block other kinds.
             remaining.Remove(first);
         }
 
@@ -100,7 +102,7 @@ internal static class ClaimPlacement
         {
             List<HostIndex> candidates = GetCandidates(kind, hosts);
 
-            // Otherwise the first host would run all jobs of a quiet queue.
+            // Start at a random host, or the first one would get every job in a lightly used queue.
             int offset = context.NextRandom(candidates.Count);
             var rotated = new List<Target>(candidates.Count);
             for (int step = 0; step < candidates.Count; step++)
@@ -137,8 +139,8 @@ internal static class ClaimPlacement
         }
     }
 
-    /// <summary>Explains why a claim that could start is not in a plan.</summary>
-    /// <param name="claim">The claim. Null if the limits of their partitions hold up all of them.</param>
+    /// <summary>Determines why a ready claim was not placed.</summary>
+    /// <param name="claim">The claim, or null if all ready claims are blocked by partition limits.</param>
     /// <param name="hosts">All hosts.</param>
     /// <param name="suspects">The rules for suspects, if the claim is one.</param>
     public static WaitReason FindWaitReason(WorkIndex work, ClaimEntry? claim, IEnumerable<HostIndex> hosts, SuspectPlacement? suspects)
@@ -158,7 +160,7 @@ internal static class ClaimPlacement
         return obstacles.Length == 0 || obstacles.Contains(WaitReason.None) ? WaitReason.NoCapacity : obstacles.Max();
     }
 
-    /// <summary>Combines the limits of all hosts of a queue. During a deployment, both the old and the new ones hold.</summary>
+    /// <summary>Combines the limits that hosts declare for a queue. During a deployment, both the old and new limits apply.</summary>
     public static QueueLimits? FindLimits(string queue, IEnumerable<HostIndex> hosts)
     {
         QueueLimits? strictest = null;
@@ -175,11 +177,11 @@ internal static class ClaimPlacement
 
     private static Target? FindTarget(ClaimEntry claim, List<Target> targets, IEnumerable<HostIndex> hosts, SuspectPlacement? suspects)
     {
-        // If no host can read the job, it uses up its retries.
+        // If no host can deserialize the job, place it anyway and let it exhaust its retries.
         bool needsReader =
             claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(claim.Work) && host.Node.IsActive && CanRead(host, claim));
 
-        // Otherwise one faulty machine could get innocent work quarantined.
+        // Avoid the crashed host, or one faulty machine could get healthy work quarantined.
         int minDistance = claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
             ? targets.Max(other => suspects!.IsWorthWaitingFor(other.Host) ? GetDistanceFromCrash(claim, other.Host) : 0)
             : 0;

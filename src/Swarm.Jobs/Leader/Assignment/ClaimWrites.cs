@@ -4,20 +4,20 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>The writes of <see cref="ClaimController"/>. Each method returns false if the turn has no room for more writes.</summary>
+/// <summary>Write helpers for <see cref="ClaimController"/>. Each returns false when the turn's write budget is exhausted.</summary>
 internal static class ClaimWrites
 {
     public static bool TryUpdateClaims(this IControllerContext context, Action<ClaimTransaction> update) =>
         context.TryUpdate(tx => ClaimTransaction.Run(tx, update));
 
-    /// <summary>Changes claims in as many transactions as they need. The change must remove each claim from the selection.</summary>
+    /// <summary>Updates claims in as many transactions as needed. The update must remove each claim from the selection.</summary>
     public static bool TryChangeAll(
         this IControllerContext context,
         IEnumerable<ClaimEntry> selection,
         Action<ClaimTransaction, Claim> change
     ) => context.TryProcessAll(selection, (claims, entry) => change(claims, claims.Find(entry.Id)!));
 
-    /// <summary>Does the same for any entries of an index.</summary>
+    /// <summary>Like <c>TryChangeAll</c>, but for any type of index entry.</summary>
     public static bool TryProcessAll<T>(this IControllerContext context, IEnumerable<T> selection, Action<ClaimTransaction, T> change)
     {
         while (selection.Any())

@@ -7,10 +7,10 @@ using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 
 namespace Swarm.Jobs;
 
-/// <summary>The claims of one lease, and what its host can do. Not thread-safe.</summary>
+/// <summary>Tracks one lease's claims and its host's capabilities. Not thread-safe.</summary>
 internal sealed class HostIndex(HostLease lease)
 {
-    // The offers of a lease never change.
+    // A lease's offers never change.
     private readonly Dictionary<string, WorkOffer> _offers = lease.Offers.ToDictionary(static offer => offer.Work, StringComparer.Ordinal);
     private readonly Dictionary<string, int> _loads = new(StringComparer.Ordinal);
 
@@ -36,7 +36,7 @@ internal sealed class HostIndex(HostLease lease)
 
     public SortedSet<ClaimEntry> Claims { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the claims that this lease has lost, until its fate is known.</summary>
+    /// <summary>Gets the claims taken from this lease, tracked until it is known whether the host crashed.</summary>
     public SortedSet<ClaimEntry> Lost { get; } = new(ClaimEntry.InQueueOrder);
 
     public int SuspectJobs { get; private set; }
@@ -52,19 +52,23 @@ internal sealed class HostIndex(HostLease lease)
     /// <summary>Gets the isolated suspects that are on probation here.</summary>
     public HashSet<ClaimEntry> OnTrial { get; } = [];
 
-    /// <summary>Gets the replicas on trial here. They stay after a crash, because tasks are replaced before the lease ends.</summary>
+    /// <summary>Gets the replicas on trial here. Entries outlive a crash, because tasks are replaced before the lease expires.</summary>
     public HashSet<string> ReplicasOnTrial { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets or sets what was running when the lease ended. Taking back the claims can need several turns.</summary>
+    /// <summary>
+    /// Gets or sets a snapshot of what was running when the lease was lost, since recovering its claims can take several turns.
+    /// </summary>
     public HostLoss? Loss { get; set; }
 
-    /// <summary>Gets or sets whether the controller has seen the end of the lease.</summary>
+    /// <summary>Gets or sets whether the controller has observed the lease's expiration or release.</summary>
     public bool IsEndKnown { get; set; }
 
-    /// <summary>Gets whether the host wants new claims.</summary>
+    /// <summary>Gets whether the host is accepting new claims.</summary>
     public bool IsAccepting => Lease is { HasEnded: false, IsStarting: false, IsStopping: false, IsReplaced: false };
 
-    /// <summary>Gets what became of the process. A removed node can no longer tell.</summary>
+    /// <summary>
+    /// Gets whether the process crashed or survived. A removed node can no longer report, so it is presumed to have crashed.
+    /// </summary>
     public Fate Fate =>
         Lease switch
         {
@@ -73,7 +77,7 @@ internal sealed class HostIndex(HostLease lease)
             _ => Lease.Fate,
         };
 
-    /// <summary>Gets whether the controller can have something to do for this lease.</summary>
+    /// <summary>Gets whether the lease is no longer in use and may need cleanup.</summary>
     public bool IsGivenUp => Lease.HasEnded || Lease.Fate == Fate.Survived;
 
     public bool Offers(WorkIndex work) => !Lease.HasEnded && HasCode(work);
@@ -101,7 +105,7 @@ internal sealed class HostIndex(HostLease lease)
         AddLoad(entry, -1);
     }
 
-    // A cancelled job keeps its place until its handler has ended. A key that stops already counts as gone.
+    // A canceled job counts toward the load until its handler exits, but a stopping key does not.
     private void AddLoad(ClaimEntry entry, int sign)
     {
         SuspectJobs += entry is { Suspicions: > 0, Work.Rules.IsJob: true } ? sign : 0;
@@ -126,7 +130,7 @@ internal sealed class HostIndex(HostLease lease)
     }
 }
 
-/// <summary>What the loss of a host says about its claims.</summary>
+/// <summary>What a lost host was running, used to attribute the crash.</summary>
 /// <param name="HadTrial">Whether keys, leader-only work or replicas were running in isolation, which makes them the likely cause.</param>
 /// <param name="NextTrialSize">The size of the groups in which the prime suspects run next.</param>
 /// <param name="Hostname">The machine that was lost. Empty if it is unknown.</param>
@@ -150,10 +154,10 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostna
     }
 }
 
-/// <summary>The facts about the node of a host that the placement of claims uses.</summary>
+/// <summary>The node properties that affect claim placement.</summary>
 /// <param name="Availability">Whether an operator has paused or drained the node.</param>
 /// <param name="SeemsLost">Whether the managers have lost their connection to it.</param>
-/// <param name="AllowsMoves">Whether its work spreads by itself.</param>
+/// <param name="AllowsMoves">Whether its work may be rebalanced automatically.</param>
 internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool SeemsLost, bool AllowsMoves)
 {
     public string? Hostname { get; init; }

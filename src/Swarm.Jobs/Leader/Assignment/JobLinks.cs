@@ -7,11 +7,11 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>The part of <see cref="ClaimController"/> for jobs that wait for other jobs: followers and batches.</summary>
+/// <summary>Handles continuations and batches for <see cref="ClaimController"/>.</summary>
 internal static class JobLinks
 {
-    /// <summary>Lets the followers of a job start after its success. Cancels them after its cancellation.</summary>
-    /// <returns>False if the turn has no room for more writes.</returns>
+    /// <summary>Releases a job's continuations if it succeeded, or cancels them if it was canceled.</summary>
+    /// <returns>False if the turn's write budget is exhausted.</returns>
     public static bool TryTellFollowers(IControllerContext context, ClaimIndex index, string id) =>
         index.Claims.GetValueOrDefault(id)?.State switch
         {
@@ -22,17 +22,17 @@ internal static class JobLinks
             _ => true,
         };
 
-    /// <returns>False if the turn has no room for more writes.</returns>
+    /// <returns>False if the turn's write budget is exhausted.</returns>
     public static bool TryCancelFollowers(IControllerContext context, ClaimIndex index, string id) =>
         context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Cancel(job));
 
     /// <summary>Cancels the jobs of a canceled batch, unless a new batch has since taken its id.</summary>
-    /// <returns>False if the turn has no room for more writes.</returns>
+    /// <returns>False if the turn's write budget is exhausted.</returns>
     public static bool TryCancelBatch(IControllerContext context, ClaimIndex index, string id) =>
         ClaimRecords.ReadBatch(context.Head.Get<Resource>(ClaimRecords.GetBatchId(id))) is not { IsCanceled: true }
         || context.TryChangeAll(index.GetBatchMembers(id), static (claims, job) => claims.CancelWithBatch(job));
 
-    /// <summary>Lets the job of a batch start, in the transaction that removes the batch. So this happens once.</summary>
+    /// <summary>Removes a batch and releases its final job in one transaction, so that the job is released only once.</summary>
     public static void EndBatch(ClaimTransaction claims, string resourceId)
     {
         BatchRecord batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;

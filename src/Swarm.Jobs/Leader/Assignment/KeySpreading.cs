@@ -4,10 +4,10 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>Moves keys and leader-only work from full or drained hosts to emptier hosts. Deterministic. Not thread-safe.</summary>
+/// <summary>Rebalances keys and leader-only work from busy or drained hosts to less loaded ones. Deterministic. Not thread-safe.</summary>
 /// <remarks>
-/// A round starts when the hosts have been the same for a while. It selects its claims once, so it ends although keys fail and return. It only
-/// requests holders to stop. So a mistake here can delay work, but cannot run it twice.
+/// A round starts once the set of hosts is stable. Its moves are planned up front, so it terminates even if keys keep failing and
+/// restarting. It only asks holders to stop, so a bug here can delay work but never run it twice.
 /// </remarks>
 internal sealed class KeySpreading
 {
@@ -19,7 +19,7 @@ internal sealed class KeySpreading
     private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ForgetMovesAfter = TimeSpan.FromHours(1);
 
-    // After this time, keys that have not stopped no longer delay other moves.
+    // Keys that take longer than this to stop no longer block other moves.
     private static readonly TimeSpan MaxMoveTime = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, Cooldown> _cooldowns = new(StringComparer.Ordinal);
@@ -59,7 +59,7 @@ internal sealed class KeySpreading
 
         if (_planned.Count == 0 && _roundAt <= now)
         {
-            // A host that has failed again and again gets its keys in a later round.
+            // A flapping host receives its keys in a later round, after its cooldown.
             _roundAt = _cooldowns.Values.Where(c => c.End > now).Min(static c => (DateTimeOffset?)c.End);
             Plan(work, hosts, now);
         }
@@ -68,7 +68,7 @@ internal sealed class KeySpreading
     }
 
     /// <summary>Removes the first planned move.</summary>
-    /// <param name="isStopping">False if the claim had another holder meanwhile, so nothing was requested.</param>
+    /// <param name="isStopping">False if no stop was requested because the claim changed in the meantime.</param>
     public void OnRequested(bool isStopping, DateTimeOffset now)
     {
         ClaimEntry moved = _planned.Dequeue();
@@ -119,7 +119,7 @@ internal sealed class KeySpreading
                     .Where(static host => host.IsAccepting)
                     .ToDictionary(static host => host, host => new Queue<ClaimEntry>(movable[(host.Lease.Id, work.Id)]));
 
-                // The placement gives each released claim to the emptiest candidate.
+                // Mirror placement, which assigns each released claim to the least loaded candidate.
                 while (candidates.MinBy(host => loads[host]) is { } target && FindSource(claims, loads, target, now) is { } source)
                 {
                     _planned.Enqueue(claims[source].Dequeue());
@@ -165,7 +165,7 @@ internal sealed class KeySpreading
             return null;
         }
 
-        // With a difference of one, the keys would be spread no better after the move.
+        // If the loads differ by only one, a move would not improve the balance.
         HostIndex? fullest = sources.Where(static host => host.Node is { AllowsMoves: true, IsActive: true }).MaxBy(host => loads[host]);
         return fullest is not null && loads[fullest] - loads[target] >= 2 ? fullest : null;
     }

@@ -28,10 +28,10 @@ internal sealed class QueueIndex(string name)
     /// <summary>Gets or sets whether running jobs or recent starts have changed since the waiting kinds were last woken.</summary>
     public bool HasUsageChanged { get; set; }
 
-    /// <summary>Gets how many claims the limits of the whole queue let start.</summary>
+    /// <summary>Gets how many more claims can start under the queue-wide limits.</summary>
     public int Room => GetRoom(_limits.Total, _running, _limits.Rate, _starts);
 
-    /// <summary>Gets what a new attempt counts for. Null if there is no rate.</summary>
+    /// <summary>Gets the permit for a new attempt, or null if there is no rate limit.</summary>
     public Claim.Types.Permit? Permit =>
         (_limits.Rate ?? _limits.RatePerPartition) is null
             ? null
@@ -51,7 +51,7 @@ internal sealed class QueueIndex(string name)
         }
     }
 
-    /// <summary>Gets how many claims the limits of a partition let start.</summary>
+    /// <summary>Gets how many more claims can start under a partition's limits.</summary>
     public int GetRoom(string partition) => GetRoom(_partitions.GetValueOrDefault(partition));
 
     public void Add(ClaimEntry entry)
@@ -79,7 +79,7 @@ internal sealed class QueueIndex(string name)
         return true;
     }
 
-    /// <summary>Notes a claim that appears in the store (1) or disappears (-1).</summary>
+    /// <summary>Updates the counts when a claim is added (1) or removed (-1).</summary>
     public void CountClaim(ClaimEntry entry, int sign)
     {
         if (entry.State == State.Running)
@@ -92,7 +92,7 @@ internal sealed class QueueIndex(string name)
         }
     }
 
-    /// <summary>Notes recent starts that appear in the store (1) or expire (-1).</summary>
+    /// <summary>Updates the counts when a rate limit usage record is added (1) or expires (-1).</summary>
     public void CountStarts(RecordEntry.RateUse use, int sign)
     {
         HasUsageChanged = true;
@@ -106,7 +106,7 @@ internal sealed class QueueIndex(string name)
         }
     }
 
-    /// <summary>Moves a partition behind the others, because one of its claims has started.</summary>
+    /// <summary>Moves a partition to the back of the round-robin order after one of its claims starts.</summary>
     /// <param name="started">The entry that the claim had while it was waiting.</param>
     public void EndTurn(ClaimEntry started)
     {
@@ -155,7 +155,7 @@ internal sealed class QueueIndex(string name)
         kind.Queue = target;
     }
 
-    /// <summary>Lazily enumerates the ready claims of some kinds in start order, as far as the partition limits permit.</summary>
+    /// <summary>Lazily enumerates the given kinds' ready claims in start order, subject to partition limits.</summary>
     public IEnumerable<ClaimEntry> GetReady(List<WorkIndex> kinds)
     {
         IEnumerable<Lane> permitted =
@@ -306,10 +306,10 @@ internal sealed class QueueIndex(string name)
 
         public Lane? Next { get; set; }
 
-        /// <summary>Gets or sets the current or an earlier turn of its partition.</summary>
+        /// <summary>Gets or sets the lane's round-robin position, which can lag behind its partition's.</summary>
         public long Turn { get; set; }
 
-        /// <summary>Gets or sets the key by which it is sorted. Null if none of its claims can start.</summary>
+        /// <summary>Gets or sets the sort key, or null if none of the lane's claims can start.</summary>
         public (int, long)? Rank { get; set; }
     }
 
@@ -322,10 +322,10 @@ internal sealed class QueueIndex(string name)
 
         public long Running { get; set; }
 
-        /// <summary>Gets or sets the number of attempts that count for the rate.</summary>
+        /// <summary>Gets or sets the number of attempts that count toward the rate limit.</summary>
         public long Starts { get; set; }
 
-        /// <summary>Gets or sets its place in the round. No two partitions have the same.</summary>
+        /// <summary>Gets or sets the partition's unique round-robin position.</summary>
         public long Turn { get; set; }
 
         public Lane? Find(WorkIndex work)

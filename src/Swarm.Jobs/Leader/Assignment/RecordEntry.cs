@@ -1,17 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs;
 
-/// <summary>What the controller needs of a schedule, a batch or a use of a rate. A change of the resource replaces the entry. Not thread-safe.</summary>
-/// <param name="Id">The id of the resource.</param>
-/// <param name="Work">The queue whose space it uses.</param>
-/// <param name="Bytes">Its size.</param>
+/// <summary>
+/// The controller's view of a schedule, batch or rate limit usage record, replaced whenever the resource changes. Not thread-safe.
+/// </summary>
+/// <param name="Id">The resource id.</param>
+/// <param name="Work">The queue that its storage is charged to.</param>
+/// <param name="Bytes">The resource size.</param>
 internal abstract record RecordEntry(string Id, WorkIndex Work, int Bytes)
 {
     public static readonly IComparer<RecordEntry> ByDue = Comparer<RecordEntry>.Create(
         static (a, b) => a.Due != b.Due ? Nullable.Compare(a.Due, b.Due) : string.CompareOrdinal(a.Id, b.Id)
     );
 
-    /// <summary>Gets the time at which the controller removes the resource. Null if it stays.</summary>
+    /// <summary>Gets when the controller removes the resource, or null if it does not expire.</summary>
     public DateTimeOffset? Due { get; init; }
 
     public sealed record Schedule(string Id, WorkIndex Work, int Bytes, string ScheduleId) : RecordEntry(Id, Work, Bytes);
@@ -20,7 +22,7 @@ internal abstract record RecordEntry(string Id, WorkIndex Work, int Bytes)
 
     public sealed record RateUse(string Id, WorkIndex Work, int Bytes, string? Partition, uint Count) : RecordEntry(Id, Work, Bytes)
     {
-        /// <summary>Gets or sets the drift of the clock for which <see cref="Due"/> is right.</summary>
+        /// <summary>Gets or sets the clock drift at the time <see cref="Due"/> was calculated.</summary>
         public TimeSpan Drift { get; set; }
     }
 }

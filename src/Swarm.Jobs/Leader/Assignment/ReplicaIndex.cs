@@ -10,7 +10,7 @@ internal sealed class ReplicaIndex(IReadOnlyCollection<HostIndex> hosts)
 {
     private readonly SortedDictionary<string, ClusterTask> _onProbation = new(StringComparer.Ordinal);
 
-    /// <summary>Gets or sets whether a replica has just been quarantined, so that suspect jobs can be acquitted.</summary>
+    /// <summary>Gets or sets whether a replica has just been quarantined, which may clear suspect jobs.</summary>
     public bool HasNewCulprit { get; set; }
 
     public IEnumerable<ClusterTask> OnProbation => _onProbation.Values;

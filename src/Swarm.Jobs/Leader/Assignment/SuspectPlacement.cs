@@ -7,8 +7,8 @@ using Swarm.Store;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Decides where a suspect can run: work whose host was lost, and that may crash the next one, too. It must neither get other work
-/// blamed, nor cost quorum for good. Valid for one plan. Not thread-safe.
+/// Decides where to run a suspect (work that may have crashed its last host) without implicating other work or permanently losing quorum.
+/// Valid for one plan. Not thread-safe.
 /// </summary>
 internal sealed class SuspectPlacement
 {
@@ -55,7 +55,7 @@ internal sealed class SuspectPlacement
     /// <summary>Gets whether more than one node can run the work.</summary>
     public bool HasOtherNodes { get; init; }
 
-    /// <summary>Gets whether no isolated suspect of the work may start.</summary>
+    /// <summary>Gets whether the work's isolated suspects are blocked from starting.</summary>
     public bool AreTrialsPaused { get; init; }
 
     /// <summary>Reports the nodes that have claims on probation, and those whose latest lease has expired.</summary>
@@ -84,14 +84,15 @@ internal sealed class SuspectPlacement
             _trials.TryGetValue(host.Lease.NodeId, out Trial trial) && trial.Count >= Math.Min(trial.Size, suspect.TrialSize);
         bool meetsJob = WouldShare(suspect, host) && !MayShare(suspect, host);
 
-        // A poison job beside a trial would get innocent work quarantined.
+        // A poison job on the same node as a trial would get healthy work quarantined.
         bool spoilsTrial = isJob ? trial.Count > 0 : suspect.NeedsIsolation && _nodesWithJobProbation.Contains(host.Lease.NodeId);
         if (meetsJob || spoilsTrial || (suspect.NeedsIsolation && (isTrialFull || AreTrialsPaused)))
         {
             return WaitReason.Quarantined;
         }
 
-        // A host with a volume returns. A job can wait to spare the cluster that short outage, but endless work would be down meanwhile.
+        // A host with a volume recovers, so quorum loss is brief. A job can wait to avoid even that, but keyed and leader-only work would
+        // be down meanwhile.
         bool protectsQuorum = _nodes.IsQuorumLossPermanent || (isJob && suspect.NeedsIsolation);
         return !protectsQuorum || CanLose(host.Lease.NodeId, isJob) ? WaitReason.None : WaitReason.Quorum;
     }
@@ -133,10 +134,10 @@ internal sealed class SuspectPlacement
         && host.JobsRunningAlone == 0
         && !(suspect.NeedsIsolation && _nodesWithJobProbation.Contains(host.Lease.NodeId));
 
-    // A suspect job can run for hours, so only other jobs wait for more than its probation.
+    // A suspect job can run for hours. Other jobs wait for it to finish, but other work waits only for its probation.
     private bool CanLose(string nodeId, bool isJob) =>
         _nodes.CanLose(nodeId, HasOtherNodes, isJob ? _withSuspectJobs.Select(static host => host.Lease.NodeId) : []);
 
-    // The isolated suspects that are on probation on one node, and how many there may be.
+    // The current and maximum number of isolated suspects on probation on a node.
     private readonly record struct Trial(int Count, int Size);
 }

@@ -4,7 +4,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>The claims of one work, and which of them can start now. Not thread-safe.</summary>
+/// <summary>Tracks the claims for one work id, and which are ready to start. Not thread-safe.</summary>
 internal sealed class WorkIndex(string id)
 {
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _groups = new(StringComparer.Ordinal);
@@ -16,21 +16,21 @@ internal sealed class WorkIndex(string id)
 
     public string Id { get; } = id;
 
-    /// <summary>Gets the id of the queue that would handle the failures of this one.</summary>
+    /// <summary>Gets the work id that this kind's failure handler would have.</summary>
     public string FailureQueue { get; } = id + ClaimIds.FailureSuffix;
 
     public ClaimRules Rules { get; } = ClaimRules.Of(id);
 
-    /// <summary>Gets the name under which hosts count these claims. All leader-only work is spread together.</summary>
+    /// <summary>Gets the pool in which hosts count these claims as load. All leader-only work is balanced as one pool.</summary>
     public string Pool => Rules.IsSingleton ? "singletons" : Id;
 
-    /// <summary>Gets or sets the stored record. Null while a restore has written only the claims.</summary>
+    /// <summary>Gets or sets the stored status, or null if a restore has written only the claims so far.</summary>
     public WorkStatus? Status { get; set; }
 
-    /// <summary>Gets or sets the time since which no host has this work.</summary>
+    /// <summary>Gets or sets when the last host stopped offering this work.</summary>
     public DateTimeOffset? UnusedSince { get; set; }
 
-    /// <summary>Gets the claims that can start, as far as the limits permit.</summary>
+    /// <summary>Gets the claims that are ready to start, subject to limits.</summary>
     public ReadyClaims Ready { get; } = new();
 
     /// <summary>Gets or sets the queue that the stored status names, or else a private one.</summary>
@@ -46,41 +46,41 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the other names of a renamed job kind. A group is ordered across all of them.</summary>
     public WorkIndex[] Aliases { get; private set; } = [];
 
-    /// <summary>Gets or sets the lowest concurrency limit that a live lease declares for this name. Null if there is none.</summary>
+    /// <summary>Gets or sets the lowest concurrency limit that a live lease declares for this name, if any.</summary>
     public uint? MaxConcurrency { get; set; }
 
-    /// <summary>Gets or sets the time since which the kind has had jobs or schedules, but no host.</summary>
+    /// <summary>Gets or sets when the kind was first found to have jobs or schedules but no host.</summary>
     public DateTimeOffset? UnhandledSince { get; set; }
 
     public ScheduleIndex Schedules { get; } = new();
 
     public BacklogIndex Backlog { get; } = new();
 
-    /// <summary>Gets the batches and the uses of rates that end at a time.</summary>
+    /// <summary>Gets the batches and rate limit usage records that have an expiration time.</summary>
     public SortedSet<RecordEntry> Expiring { get; } = new(RecordEntry.ByDue);
 
-    /// <summary>Gets the jobs that were cancelled, and that no host will end.</summary>
+    /// <summary>Gets the canceled jobs that have no host to complete the cancellation.</summary>
     public SortedSet<ClaimEntry> MustEnd { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the claims that could start, but have run on a host that was lost. One of them may have ended its process.</summary>
+    /// <summary>Gets the ready claims that were running on a lost host and may have crashed it.</summary>
     public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the suspects that fail if all their lost hosts have died. They wait until this is known.</summary>
+    /// <summary>Gets the suspects that are held until it is known whether all their lost hosts crashed, in which case they fail.</summary>
     public SortedSet<ClaimEntry> Undecided { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the waiting claims of callers that want a lock only if it is free.</summary>
+    /// <summary>Gets the pending lock requests that should not wait if the lock is taken.</summary>
     public SortedSet<ClaimEntry> OnlyIfFree { get; } = new(ClaimEntry.InQueueOrder);
 
-    /// <summary>Gets the ended jobs, in the order in which they are deleted.</summary>
+    /// <summary>Gets the successful and canceled jobs, in deletion order.</summary>
     public SortedSet<ClaimEntry> Ended { get; } = new(ClaimEntry.ByDue);
 
-    /// <summary>Gets the failed jobs, the oldest first.</summary>
+    /// <summary>Gets the failed jobs, oldest first.</summary>
     public SortedSet<ClaimEntry> Failed { get; } = new(ClaimEntry.ByDue);
 
     /// <summary>Gets the quarantined keys, in the order in which their quarantines expire.</summary>
     public SortedSet<ClaimEntry> Quarantined { get; } = new(ClaimEntry.ByDue);
 
-    /// <summary>Gets or sets the time since which jobs wait for a reason that may never end.</summary>
+    /// <summary>Gets or sets when jobs became blocked for a reason that may not resolve itself.</summary>
     public DateTimeOffset? BlockedSince { get; set; }
 
     public int Total { get; private set; }
@@ -91,13 +91,15 @@ internal sealed class WorkIndex(string id)
 
     public DateTimeOffset? NextDelayEnd => _delayed.Min?.Due;
 
-    /// <summary>Gets the earliest time since which a job fails again and again, while other jobs of its group wait for it.</summary>
+    /// <summary>Gets the earliest first-failure time among retrying jobs that are blocking their groups.</summary>
     public DateTimeOffset? GroupHeldUpSince =>
         _failingHeads.Min is { } head ? DateTimeOffset.FromUnixTimeMilliseconds(head.FailingSinceMs) : null;
 
     public uint Count(State state) => (uint)_counts[(int)state];
 
-    /// <summary>Gets how many more jobs the kind's own limit lets start, across all of its names. Null if it has no limit.</summary>
+    /// <summary>
+    /// Gets how many more jobs can start under the kind's concurrency limit, including aliases, or null if it has no limit.
+    /// </summary>
     public long? GetRoom()
     {
         uint? limit = MaxConcurrency;
@@ -184,7 +186,7 @@ internal sealed class WorkIndex(string id)
         }
     }
 
-    /// <summary>Notes a resource that appears in the store (1) or disappears (-1).</summary>
+    /// <summary>Updates the counts when a resource is added (1) or removed (-1).</summary>
     public void CountRecord(RecordEntry record, int sign)
     {
         Bytes += sign * record.Bytes;

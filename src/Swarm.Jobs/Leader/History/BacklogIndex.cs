@@ -4,32 +4,32 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>What reports need to know about the waiting and the failing jobs of one queue, without a search. Not thread-safe.</summary>
+/// <summary>Indexes a queue's waiting and failing jobs so that reports need no scan. Not thread-safe.</summary>
 internal sealed class BacklogIndex
 {
     private readonly SortedDictionary<long, int> _dueInSecond = [];
     private readonly Dictionary<string, int> _partitions = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the jobs that have failed for good, the newest first.</summary>
+    /// <summary>Gets the permanently failed jobs, newest first.</summary>
     public SortedSet<FailingJob> Failed { get; } = [];
 
-    /// <summary>Gets the jobs that wait for a retry, the newest failure first.</summary>
+    /// <summary>Gets the jobs awaiting a retry, most recent failure first.</summary>
     public SortedSet<FailingJob> Retrying { get; } = [];
 
-    /// <summary>Gets both kinds by their causes.</summary>
+    /// <summary>Gets the failed and retrying jobs, grouped by cause.</summary>
     public Dictionary<(ulong Cause, bool IsRetrying), SortedSet<FailingJob>> Causes { get; } = [];
 
-    /// <summary>Gets the number of waiting jobs of each partition that has a name.</summary>
+    /// <summary>Gets the number of waiting jobs in each named partition.</summary>
     public IReadOnlyDictionary<string, int> Partitions => _partitions;
 
-    /// <summary>Gets the time since which the oldest job is due, rounded down to a second. 0 if no job is due.</summary>
+    /// <summary>Gets when the oldest job became due, rounded down to the second, or 0 if none is due.</summary>
     public long FindOldestMs(long nowMs)
     {
         long first = _dueInSecond.Keys.FirstOrDefault() * 1000;
         return first <= nowMs ? first : 0;
     }
 
-    /// <summary>Notes a job that appears in the store (1) or disappears (-1).</summary>
+    /// <summary>Updates the index when a job is added (1) or removed (-1).</summary>
     public void Count(ClaimEntry job, int sign)
     {
         if (job.Cause != 0)
@@ -78,7 +78,7 @@ internal sealed class BacklogIndex
     }
 }
 
-/// <summary>The place of a job in a list of failures. The newest is the lowest.</summary>
+/// <summary>The sort key for failure lists, newest first.</summary>
 internal readonly record struct FailingJob(long SinceMs, string Id) : IComparable<FailingJob>
 {
     public int CompareTo(FailingJob other) =>

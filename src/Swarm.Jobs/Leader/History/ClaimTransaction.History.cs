@@ -9,7 +9,7 @@ using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 
 namespace Swarm.Jobs;
 
-// The history of jobs. The runs of one transaction share a record, so a busy queue pays little for each of them.
+// Job history. Runs in the same transaction share a record, which keeps the per-run cost low for a busy queue.
 internal sealed partial class ClaimTransaction
 {
     private const int MaxRunsOfSchedule = 10;
@@ -18,7 +18,7 @@ internal sealed partial class ClaimTransaction
     // Searching the history counts toward the transaction size limit, at a discount. This bounds the work per transaction.
     private const int SearchDiscount = 16;
 
-    // The oldest stack traces give way first. So one that is still in use is written again after this time.
+    // Stack traces are evicted oldest first, so one that is still in use is rewritten at this interval.
     private static readonly TimeSpan StackTraceRefresh = TimeSpan.FromHours(1);
 
     private SortedDictionary<string, List<JobRun>>? _runs;
@@ -60,8 +60,8 @@ internal sealed partial class ClaimTransaction
         static bool IsProof(JobRun run) => run is { Outcome: Outcome.Succeeded, IsKeyGenerated: true };
     }
 
-    /// <summary>Stores a stack trace, unless the history of the queue has it.</summary>
-    /// <returns>Its id. 0 for an empty one.</returns>
+    /// <summary>Stores a stack trace unless it is already in the queue's history.</summary>
+    /// <returns>The stack trace id, or 0 if the trace is empty.</returns>
     public ulong AddStackTrace(string work, string text)
     {
         if (text.Length == 0)
@@ -81,9 +81,9 @@ internal sealed partial class ClaimTransaction
         return id;
     }
 
-    /// <summary>Ends the running attempt of a job, and adds it to the history. Without one, it adds only the end of the job.</summary>
-    /// <param name="claim">The job, with the error of this attempt.</param>
-    /// <param name="details">What only the history keeps: the complete error, or the data. Null if there is nothing.</param>
+    /// <summary>Completes a job's current attempt and adds it to the history. If there is none, records only the job's outcome.</summary>
+    /// <param name="claim">The job, with this attempt's error set.</param>
+    /// <param name="details">Optional details stored only in the history: the full error or the job's data.</param>
     public void EndRun(Claim claim, Outcome outcome, JobRun? details = null)
     {
         if (claim.Job is not { } job)
@@ -182,7 +182,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    // A schedule that runs each second must not remove the last run of a nightly one.
+    // Keep runs per schedule, so that a frequent schedule cannot evict a nightly one's last run.
     private void AddToSchedule(string work, JobRun run)
     {
         if (Store.Get<Resource>(ClaimRecords.GetScheduleId(run.Planned.ScheduleId)) is null)

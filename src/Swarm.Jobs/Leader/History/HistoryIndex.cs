@@ -3,11 +3,13 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Jobs;
 
-/// <summary>The ages and the sizes of the records of the history, so that the controller knows which one gives way. Not thread-safe.</summary>
-/// <remarks>The largest series loses its oldest record first (max-min fairness). So a quiet queue keeps its history beside a busy one.</remarks>
+/// <summary>Tracks the age and size of history records to decide which to evict. Not thread-safe.</summary>
+/// <remarks>
+/// The oldest record in the largest series is evicted first (max-min fairness), so a busy queue cannot push out a quiet one's history.
+/// </remarks>
 internal sealed class HistoryIndex
 {
-    // A busy queue would fill any space within seconds.
+    // Cap each series, because a busy queue would fill any amount of space within seconds.
     private const long MaxRunBytes = 2 * 1024 * 1024;
 
     private static readonly Comparer<Record> ByEnd = Comparer<Record>.Create(
@@ -28,10 +30,10 @@ internal sealed class HistoryIndex
 
     public bool Contains(string id) => _records.ContainsKey(id);
 
-    /// <summary>Notes a change of a resource.</summary>
-    /// <param name="id">Its id.</param>
-    /// <param name="current">The resource. Null if it was removed.</param>
-    /// <param name="written">The time of its last change.</param>
+    /// <summary>Updates the index after a resource changes.</summary>
+    /// <param name="id">The resource id.</param>
+    /// <param name="current">The resource, or null if it was removed.</param>
+    /// <param name="written">When the resource was last written.</param>
     public void Set(string id, Resource? current, DateTimeOffset written)
     {
         if (_records.Remove(id, out Record? old))
@@ -59,7 +61,7 @@ internal sealed class HistoryIndex
         Resize(series, record.Bytes);
     }
 
-    /// <summary>Gets the ids of the next records that must go, because of their age or the space. Empty if there is none.</summary>
+    /// <summary>Gets the ids of the next records to evict by age or size, if any.</summary>
     public List<string> FindSurplus(DateTimeOffset now, long limit)
     {
         if (_byEnd.Min?.End <= now)
@@ -72,11 +74,11 @@ internal sealed class HistoryIndex
             return TakeOldest(_series[prefix], _series[prefix].Bytes - MaxRunBytes);
         }
 
-        // Equal series shrink together, in steps of a few records.
+        // Evict in small steps so that series of equal size shrink evenly.
         return Bytes > limit ? TakeOldest(_bySize.Max!, Math.Min(Bytes - limit, _bySize.Max!.Bytes / 16)) : [];
     }
 
-    /// <summary>Gets the ids of all records of a queue.</summary>
+    /// <summary>Gets the ids of all of a queue's records.</summary>
     public IEnumerable<string> GetRecords(string work) =>
         Enum.GetValues<HistorySeries>()
             .SelectMany(kind => _series.GetValueOrDefault(HistoryRecords.GetPrefix(kind, work))?.Records ?? Enumerable.Empty<Record>())
@@ -87,7 +89,7 @@ internal sealed class HistoryIndex
         {
             HistorySeries.Minutes => TimeSpan.FromMinutes(ClaimLimits.MaxHistoryMinutes),
 
-            // Failed jobs and schedules can stay for ever.
+            // Failed jobs and schedules can be kept indefinitely.
             HistorySeries.StackTraces or HistorySeries.Schedules => 2 * ClaimLimits.MaxDelay,
             _ => TimeSpan.FromHours(ClaimLimits.MaxHistoryHours),
         };

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>The parts of the history of a queue. Each gets the same share of the space, so that many successes remove no failure.</summary>
+/// <summary>The categories of queue history. Each gets an equal share of space, so successes cannot crowd out failures.</summary>
 internal enum HistorySeries
 {
     Minutes,
@@ -17,21 +17,23 @@ internal enum HistorySeries
     Failures,
     StackTraces,
 
-    /// <summary>The last runs of each schedule.</summary>
+    /// <summary>Each schedule's recent runs.</summary>
     Schedules,
 
     /// <summary>Deferred and interrupted attempts, kept apart so that a polling job cannot evict failures.</summary>
     Releases,
 }
 
-/// <summary>Stores the history of queues as resources. An id has the series, the queue, and a number that puts newer records first.</summary>
+/// <summary>
+/// Stores queue history as resources. An id consists of the series, the queue, and a number that sorts newer records first.
+/// </summary>
 internal static class HistoryRecords
 {
     public const string Kind = "swarm.ext.v1.queue-history";
     public const long MinuteMs = TimeSpan.MillisecondsPerMinute;
     public const long HourMs = TimeSpan.MillisecondsPerHour;
 
-    // In the order of HistorySeries.
+    // Indexed by HistorySeries.
     private static readonly string[] Prefixes = ["minute/", "hour/", "done/", "fail/", "stack/", "runs/", "release/"];
 
     public static string GetPrefix(HistorySeries series, string work) => $"{Prefixes[(int)series]}{ClaimIds.GetName(work)}/";
@@ -44,7 +46,7 @@ internal static class HistoryRecords
 
     public static string GetScheduleId(string work, string scheduleId) => GetPrefix(HistorySeries.Schedules, work) + scheduleId;
 
-    /// <summary>Gets the series and the prefix of an id. Null if a later version has written it.</summary>
+    /// <summary>Parses an id into its series and prefix, or returns null for an unrecognized id from a newer version.</summary>
     public static (HistorySeries Series, string Prefix)? Parse(string id)
     {
         int series = Array.FindIndex(Prefixes, prefix => id.StartsWith(prefix, StringComparison.Ordinal));
@@ -58,7 +60,7 @@ internal static class HistoryRecords
 
     public static void Write(IStoreTransaction tx, string id, JobHistoryRecord record) => ClaimRecords.Write(tx, Kind, id, record);
 
-    /// <summary>Gets the last runs of a schedule, the newest first.</summary>
+    /// <summary>Gets a schedule's recent runs, newest first.</summary>
     public static IEnumerable<JobRun> FindRuns(IStoreReader state, JobSchedule schedule) =>
         Find(state, GetScheduleId(schedule.Work, schedule.Id))?.Runs.Reverse() ?? [];
 }

@@ -5,12 +5,12 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Reads the index of <see cref="ClaimController"/> between two of its turns. Thread-safe.</summary>
+/// <summary>Reads the <see cref="ClaimController"/> index between controller turns. Thread-safe.</summary>
 internal sealed class IndexReader(FeatureContext feature, TimeProvider time)
 {
     private static readonly TimeSpan LoadCheckInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Runs a function that is short, and copies what it returns. A new leader first reads all claims.</summary>
+    /// <summary>Runs a callback once the leader has loaded all claims. The callback must be quick and copy any data it returns.</summary>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public async Task<T> ReadAsync<T>(Func<ClaimIndex, IStoreReader, T> read)
         where T : class

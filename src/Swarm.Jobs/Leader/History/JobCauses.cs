@@ -5,25 +5,25 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>Finds the errors that differ only in their values, such as ids and addresses. Pure.</summary>
+/// <summary>Groups errors that differ only in embedded values, such as ids and addresses. Stateless.</summary>
 internal static class JobCauses
 {
     // FNV-1a, by Fowler, Noll and Vo.
     private const ulong Basis = 14695981039346656037;
     private const ulong Prime = 1099511628211;
 
-    // A short number after these words says what has happened, and not to whom.
+    // A short number after one of these words is an error code rather than an id, so it is part of the cause.
     private const int MaxCodeLength = 6;
     private static readonly string[] BeforeCodes = ["code", "error", "errno", "http", "smtp", "sqlstate", "status", "success", "was"];
 
     private const string Quotes = "'\"(„“«";
     private const string QuoteEnds = "'\")“”»";
 
-    /// <summary>Gets the cause of a job that has failed, or waits for a retry. 0 for all other claims.</summary>
+    /// <summary>Gets the cause hash for a failed or retrying job, or 0 for any other claim.</summary>
     public static ulong Of(Claim job) =>
         job is { State: State.Failed } or { State: State.Waiting, Failures: > 0 } && ClaimRules.Of(job.Work).IsJob ? Of(job.Error) : 0;
 
-    /// <summary>Gets a hash of the words of an error. It leaves out texts in quotes or brackets, and words with a digit, an at sign or a slash.</summary>
+    /// <summary>Hashes an error message, ignoring quoted or parenthesized text and words that contain a digit, at sign or slash.</summary>
     public static ulong Of(string error)
     {
         ulong hash = Basis;

@@ -13,11 +13,11 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>The gRPC service that says what queues do and have done. Only the leader executes it. Thread-safe.</summary>
-/// <param name="claims">Knows the progress of jobs, and limits the calls.</param>
+/// <summary>The gRPC service that reports current and past queue activity. Runs only on the leader. Thread-safe.</summary>
+/// <param name="claims">Provides job progress and limits concurrent calls.</param>
 /// <param name="feature">Provides the clock and the controller.</param>
-/// <param name="mailbox">Runs all searches. So they use at most one thread, and delay no write.</param>
-/// <param name="read">Gets a state that is not out of date.</param>
+/// <param name="mailbox">Runs all searches, so that they use at most one thread and never delay writes.</param>
+/// <param name="read">Gets an up-to-date view of the store.</param>
 internal sealed class JobHistoryService(
     ClaimService claims,
     FeatureContext feature,
@@ -167,7 +167,7 @@ internal sealed class JobHistoryService(
     private static IEnumerable<WorkStatus> SelectQueues(StoreView state, string work) =>
         work.Length > 0 ? [GetQueue(state, work)] : ClaimRecords.GetAllWork(state).Where(IsReported);
 
-    // A former name that has had jobs still has their history.
+    // Include a kind's former name if it has job history.
     private static bool IsReported(WorkStatus work) =>
         ClaimRules.Of(work.Work).IsJob && (KindDeclarations.IsListed(work) || work is { IsRemoved: false, Minute: not null });
 
@@ -280,7 +280,7 @@ internal sealed class JobHistoryService(
             claim.Job.Headers = kept.Headers;
         }
 
-        // The job keeps its last attempt, also after the history has dropped it.
+        // The job retains its last attempt even after it is pruned from the history.
         if (stored?.Job.LastRun is { } last && !runs.Exists(run => (run.StartedMs, run.Outcome) == (last.StartedMs, last.Outcome)))
         {
             bool hasError = last.Outcome is JobRun.Types.Outcome.Failed or JobRun.Types.Outcome.Retried;

@@ -5,10 +5,12 @@ using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 
 namespace Swarm.Jobs;
 
-/// <summary>Counts what happens in a queue. The current minute is in the status of the queue, which each job rewrites anyway.</summary>
+/// <summary>Maintains queue statistics. The current minute is kept in the queue's status, which every job rewrites anyway.</summary>
 internal static class JobPeriods
 {
-    /// <summary>Gets the current minute of a status, which the caller must write. An earlier minute moves to the history first.</summary>
+    /// <summary>
+    /// Gets the current minute's statistics, first moving any earlier minute to the history. The caller must write the status.
+    /// </summary>
     public static JobPeriod Advance(IStoreTransaction tx, WorkStatus status, long nowMs)
     {
         long start = nowMs - (nowMs % HistoryRecords.MinuteMs);
@@ -54,7 +56,7 @@ internal static class JobPeriods
         }
     }
 
-    /// <summary>Adds the numbers of another time of the same queue.</summary>
+    /// <summary>Merges in another period's statistics for the same queue.</summary>
     public static void Add(JobPeriod sum, JobPeriod part)
     {
         sum.Succeeded += part.Succeeded;
@@ -69,7 +71,7 @@ internal static class JobPeriods
         sum.MaxWaiting = Math.Max(sum.MaxWaiting, part.MaxWaiting);
     }
 
-    // A minute can come twice, after a step of the clock.
+    // The same minute can occur twice if the clock is set back.
     private static void Store(IStoreTransaction tx, string work, HistorySeries series, JobPeriod period)
     {
         string id = HistoryRecords.GetId(series, work, period.StartMs);

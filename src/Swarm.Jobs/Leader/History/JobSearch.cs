@@ -13,10 +13,10 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>Finds jobs in one committed state, for one call. It takes turns with the other work of its mailbox. Not thread-safe.</summary>
-/// <param name="index">Has the ids of the running and the failing jobs. It can be ahead of the state.</param>
-/// <param name="mailbox">The mailbox of the caller.</param>
-/// <param name="cancellationToken">Ends the search.</param>
+/// <summary>Searches a committed snapshot for jobs on behalf of one call, periodically yielding its mailbox. Not thread-safe.</summary>
+/// <param name="index">Provides the ids of running and failing jobs. May be ahead of the snapshot.</param>
+/// <param name="mailbox">The caller's mailbox.</param>
+/// <param name="cancellationToken">Cancels the search.</param>
 internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mailbox, CancellationToken cancellationToken)
 {
     private const int StepsPerTurn = 2_000;
@@ -28,7 +28,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
 
     private int _steps;
 
-    /// <summary>Describes a job of which only the history knows.</summary>
+    /// <summary>Reconstructs a claim for a job that exists only in the history.</summary>
     public static Claim ToClaim(string work, JobRun run) =>
         new()
         {
@@ -54,7 +54,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             },
         };
 
-    /// <exception cref="SwarmException">The token of the page is not valid.</exception>
+    /// <exception cref="SwarmException">The page token is invalid.</exception>
     public async Task<ListJobsResponse> ListAsync(ListJobsRequest request, WorkStatus queue)
     {
         var response = new ListJobsResponse();
@@ -85,7 +85,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         return response;
     }
 
-    /// <summary>Finds the last runs of the jobs with an id, the newest first.</summary>
+    /// <summary>Finds a job's recent runs, newest first.</summary>
     public async Task<List<JobRun>> FindRunsAsync(string work, string key, long addedMs)
     {
         List<JobRun> runs =
@@ -148,7 +148,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
         }
     }
 
-    /// <summary>Counts one step. After many of them, the other calls get a turn.</summary>
+    /// <summary>Counts search steps, and periodically yields to other calls.</summary>
     public async ValueTask StepAsync(int steps = 1)
     {
         _steps += steps;

@@ -4,7 +4,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Adds up the last minutes or hours of queues. Not thread-safe.</summary>
+/// <summary>Aggregates recent per-minute or hourly statistics across queues. Not thread-safe.</summary>
 internal sealed class PeriodSums
 {
     private readonly bool _byHour;
@@ -23,13 +23,13 @@ internal sealed class PeriodSums
         KnownSinceMs = _firstMs;
     }
 
-    /// <summary>Gets the start of the first period that all queues still have.</summary>
+    /// <summary>Gets the start of the earliest period that is still available for all queues.</summary>
     public long KnownSinceMs { get; private set; }
 
     public IEnumerable<JobPeriod> Known => _sums.Where(period => period.StartMs >= KnownSinceMs);
 
-    /// <summary>Adds the periods of a queue.</summary>
-    /// <returns>Their sum, and the start of the first one that is known.</returns>
+    /// <summary>Adds a queue's statistics.</summary>
+    /// <returns>The queue's totals and the start of its earliest available period.</returns>
     public (JobPeriod Total, long KnownSinceMs) Add(StoreView state, WorkStatus queue)
     {
         var total = new JobPeriod { StartMs = _firstMs };
@@ -42,7 +42,7 @@ internal sealed class PeriodSums
             // A clock that was set back leaves periods in the future.
             int slot = Math.Min(GetSlot(period.StartMs), _sums.Length - 1);
 
-            // A period in which nothing has happened has no record, but it has a backlog.
+            // An idle period has no record, but can still have a backlog.
             _backlog.AsSpan(Math.Min(slot + 1, filledFrom)..filledFrom).Fill(waiting);
             _backlog[slot] = Math.Max(_backlog[slot], period.MaxWaiting);
             JobPeriods.Add(total, period);

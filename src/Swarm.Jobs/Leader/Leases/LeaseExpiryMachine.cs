@@ -6,8 +6,8 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>Decides on the leader when the lease of a host ends. Deterministic state machine without clock or I/O. Not thread-safe.</summary>
-/// <remarks>The ends are only in memory, so a renewal writes nothing. The README of this feature explains why this is safe.</remarks>
+/// <summary>Decides when host leases expire. A deterministic state machine on the leader, with no clock or I/O. Not thread-safe.</summary>
+/// <remarks>Expiration times are kept only in memory, so renewals need no write. The feature's README explains why this is safe.</remarks>
 internal sealed class LeaseExpiryMachine : IClaimMachine
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -24,10 +24,10 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
     /// <summary>Gets the expirations that the adapter must store.</summary>
     public Queue<Expiry> Expired { get; } = new();
 
-    /// <summary>Gets the last lease that the process of this manager has renewed. It does not end while this node is the whole cluster.</summary>
+    /// <summary>Gets the lease most recently renewed by this manager's process. It never expires in a single-node cluster.</summary>
     public string OwnLeaseId { get; private set; } = "";
 
-    // A former leader may have renewed each lease until now.
+    // The previous leader may have just renewed any lease, so give each a full duration.
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -58,7 +58,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         _isAlone = view.Count<Node>() == 1;
         if (wasAlone && !_isAlone && _valid.TryGetValue(OwnLeaseId, out HostLease? own))
         {
-            // The host has relied on its lease until now, as after a renewal.
+            // The host has been relying on its lease up to now, so treat it as just renewed.
             Extend(own, now);
         }
 
@@ -101,7 +101,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
     }
 
     /// <summary>Renews a lease.</summary>
-    /// <returns>The lease. Null if it has ended, or belongs to another node.</returns>
+    /// <returns>The lease, or null if it is no longer valid or belongs to another node.</returns>
     public HostLease? Renew(string leaseId, string nodeId, bool isOwn, DateTimeOffset now)
     {
         if (!_valid.TryGetValue(leaseId, out HostLease? lease) || lease.NodeId != nodeId)
@@ -126,7 +126,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         return order != 0 ? order : string.CompareOrdinal(x.Id, y.Id);
     }
 
-    // The only node's own lease cannot expire, so it has no timers while its host sleeps.
+    // In a single-node cluster the local lease cannot expire, so it needs no timers while the host sleeps.
     private bool IsSuspended(string id) => _valid.ContainsKey(id) && !_expiries.ContainsKey((id, false));
 
     private void SetExpiry(string id, bool isLong, DateTimeOffset? due)
@@ -159,7 +159,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
             _valid.Remove(id);
             Expired.Enqueue(expiry);
 
-            // The write can fail. Its commit cancels this timer.
+            // Retry in case the write fails. A successful commit cancels this timer.
             SetExpiry(id, isLong, now + RetryDelay);
         }
     }

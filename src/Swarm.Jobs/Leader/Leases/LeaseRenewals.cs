@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>The I/O adapter of <see cref="LeaseExpiryMachine"/>. It responds to the renewals of hosts. Thread-safe.</summary>
+/// <summary>Handles lease renewals as the I/O adapter for <see cref="LeaseExpiryMachine"/>. Thread-safe.</summary>
 internal sealed partial class LeaseRenewals : IAsyncDisposable
 {
     private const string WriteName = "leases";
@@ -23,15 +23,17 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly Func<ulong, TimeSpan, Task> _confirm;
 
-    // The last change of each lease that is not committed yet.
+    // The latest uncommitted change to each lease.
     private readonly Dictionary<string, HostLease> _changing = new(StringComparer.Ordinal);
     private (WorkProblem[] All, ulong Index, long Time) _problems = ([], 0, 0);
     private volatile string _ownLeaseId = "";
 
     /// <summary>Creates the adapter.</summary>
     /// <param name="context">Provides the store.</param>
-    /// <param name="mailbox">Runs the work. Also provides the clock.</param>
-    /// <param name="confirm">Completes after a quorum has confirmed that this manager leads in a term. It may wait for a time.</param>
+    /// <param name="mailbox">Runs the work and provides the clock.</param>
+    /// <param name="confirm">
+    /// Completes once a quorum confirms leadership for the given term. It may defer the check by up to the given delay.
+    /// </param>
     /// <param name="logger">Receives errors.</param>
     public LeaseRenewals(FeatureContext context, Mailbox mailbox, Func<ulong, TimeSpan, Task> confirm, ILogger logger)
     {
@@ -58,8 +60,8 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gets whether a lease belongs to this process, and this node is the whole cluster. Nobody else could get its claims, so the lease lasts
-    /// as if it was renewed now.
+    /// Gets whether a lease belongs to this process in a single-node cluster. No other host could take its claims, so it counts as just
+    /// renewed.
     /// </summary>
     public bool IsOfOnlyNode(string leaseId)
     {
@@ -70,8 +72,8 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
             && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
     }
 
-    /// <summary>Waits until a quorum has confirmed that this manager still leads in a term. It waits for no disk.</summary>
-    /// <exception cref="SwarmException">It does not.</exception>
+    /// <summary>Waits for a quorum to confirm that this manager is still the leader for a term, without waiting for disk I/O.</summary>
+    /// <exception cref="SwarmException">This manager is not the leader for that term.</exception>
     public async Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay = default)
     {
         RequireTerm(term);
@@ -87,7 +89,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         lease.IsReplaced = false;
         lease.Fate = lease.Fate == HostLease.Types.Fate.Died ? HostLease.Types.Fate.Unknown : lease.Fate;
 
-        // The copy has no unknown fields, so a host cannot store more than this.
+        // Copy the endpoint to drop unknown fields, so that a host cannot store unvalidated data.
         lease.Web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease.Web;
         lease.HasEnded = request.Release;
         lease.HasLongEnded = request.Release;
@@ -131,7 +133,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
             StoreChanges(lease, request);
         }
 
-        // If another manager was elected after the request was received, this manager must not promise anything.
+        // Do not confirm the renewal if another leader has been elected in the meantime.
         await ConfirmLeadershipAsync(term, lease is not null && request.CanWait ? MaxConfirmDelay : TimeSpan.Zero);
         return new RenewLeaseResponse
         {
@@ -166,10 +168,10 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         return _problems.All;
     }
 
-    // The response does not wait for the disk. If the write fails, the next renewal repeats it.
+    // The response does not wait for this write. If it fails, the next renewal retries it.
     private void StoreChanges(HostLease lease, RenewLeaseRequest request)
     {
-        // A host can send renewals faster than the disk stores them. Only the start of its stop must not wait for an earlier change.
+        // Renewals can outpace the disk, so allow only one pending change, unless the host has just begun stopping.
         bool isWaiting = _changing.TryGetValue(lease.Id, out HostLease? pending) && (pending.IsStopping || !request.IsStopping);
         HostLease wanted = lease.ShallowCopy();
         Update(wanted, request);
@@ -206,7 +208,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
 
         void Write(IStoreTransaction tx)
         {
-            // Between two terms of this manager, another leader may have renewed the lease.
+            // If this manager lost and regained leadership, another leader may have renewed the lease in between.
             RequireTerm(term);
             LeaseWrites.End(tx, expired.Id, expired.IsLong);
         }

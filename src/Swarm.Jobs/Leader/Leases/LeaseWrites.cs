@@ -8,7 +8,7 @@ using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
 
 namespace Swarm.Jobs;
 
-/// <summary>Creates and changes the stored leases of hosts.</summary>
+/// <summary>Creates and updates stored host leases.</summary>
 internal static class LeaseWrites
 {
     private const int MaxIdLength = 64;
@@ -64,8 +64,8 @@ internal static class LeaseWrites
         }
     }
 
-    /// <summary>Stores a new lease, and the work that the cluster does not know yet.</summary>
-    /// <exception cref="SwarmException">The node has too many leases, or must wait for the removal of its work.</exception>
+    /// <summary>Stores a new lease and registers any work that is new to the cluster.</summary>
+    /// <exception cref="SwarmException">The node has too many leases, or work that it offers is still being removed.</exception>
     public static void Create(IStoreTransaction tx, RenewLeaseRequest request, FeatureCaller caller)
     {
         string nodeId = caller.NodeId;
@@ -75,7 +75,8 @@ internal static class LeaseWrites
         }
 
         List<HostLease> earlier = [.. ClaimRecords.GetAllLeases(tx).Where(lease => lease.NodeId == nodeId)];
-        // This process has the lock of the only log, so the earlier process has ended. With other nodes, a copy of it could have a leader.
+        // This process holds the lock on the only log, so the previous process has exited. With more nodes, a copy of it could still reach
+        // a leader.
         bool endsEarlier = request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any();
         if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesOfNode)
         {
@@ -117,7 +118,7 @@ internal static class LeaseWrites
     }
 
     /// <summary>Stores a queue that no host has offered yet.</summary>
-    /// <exception cref="SwarmException">The cluster has too much work, or is still removing this queue.</exception>
+    /// <exception cref="SwarmException">The cluster has too many kinds of work, or is still removing this queue.</exception>
     public static WorkStatus CreateQueue(IStoreTransaction tx, string id, string nodeId)
     {
         Dictionary<string, WorkStatus> known = ClaimRecords.GetAllWork(tx).ToDictionary(static work => work.Work, StringComparer.Ordinal);
@@ -126,7 +127,7 @@ internal static class LeaseWrites
         return sender.Rejection.Length == 0 ? known[id] : throw new SwarmException(SwarmErrorCode.ResourceExhausted, sender.Rejection);
     }
 
-    /// <summary>Changes a lease, unless it has ended.</summary>
+    /// <summary>Updates a lease unless it has expired or been released.</summary>
     public static void Change(IStoreTransaction tx, string leaseId, Action<HostLease> change)
     {
         if (ClaimRecords.FindLease(tx, leaseId) is { HasEnded: false } lease)
@@ -136,7 +137,7 @@ internal static class LeaseWrites
         }
     }
 
-    /// <summary>Ends a lease, perhaps also for its long claims.</summary>
+    /// <summary>Expires a lease, optionally including its long claims.</summary>
     public static void End(IStoreTransaction tx, string leaseId, bool isLong)
     {
         if (ClaimRecords.FindLease(tx, leaseId) is { HasLongEnded: false } lease && (isLong || !lease.HasEnded))
@@ -169,7 +170,7 @@ internal static class LeaseWrites
     private static bool IsValid(QueueLimits.Types.Rate? rate) =>
         rate is null || (rate is { Count: > 0, PeriodMs: > 0 } && rate.PeriodMs <= ClaimLimits.MaxDelay.TotalMilliseconds);
 
-    // Unknown fields could have any size.
+    // Copy to drop unknown fields, which could be arbitrarily large.
     private static QueueLimits? Copy(QueueLimits? limits) =>
         limits is null
             ? null
@@ -188,7 +189,7 @@ internal static class LeaseWrites
     {
         if (earlier.ProcessId == request.Create.ProcessId)
         {
-            // The request for a lease that the process has given up can arrive late.
+            // A request for a lease that the process has since abandoned can arrive late.
             return earlier.Number < request.Create.Number ? Fate.Survived : earlier.Fate;
         }
 
@@ -199,7 +200,7 @@ internal static class LeaseWrites
     {
         if (known.GetValueOrDefault(offer.Work) is { IsRemoved: true })
         {
-            // Otherwise some of the removed jobs would run. The host repeats its call.
+            // Accepting the offer would run some of the removed jobs. The host will retry.
             throw new SwarmException(SwarmErrorCode.Unavailable, $"the leader is still removing {ClaimIds.Describe(offer.Work)}");
         }
 
@@ -244,13 +245,13 @@ internal static class LeaseWrites
     {
         if (known.TryGetValue(offer.Work, out WorkStatus? work))
         {
-            // With two numbers of shards, two hosts would own the same item.
+            // With different shard counts, two hosts could own the same item.
             return work.Shards == offer.Shards
                 ? null
                 : $"{ClaimIds.Describe(offer.Work)} has {work.Shards} shards, but this host has {offer.Shards}. Use the same number, or a new name";
         }
 
-        // A node can create work only while there is room for as much work of other nodes.
+        // A node can create work only while at least as much room remains for other nodes.
         bool hasRoom = known.Values.Count(other => other.Creator == nodeId) < ClaimLimits.MaxWork - known.Count;
         return hasRoom ? null : $"the cluster has no room for {ClaimIds.Describe(offer.Work)}. Remove unused work, then restart this host";
     }

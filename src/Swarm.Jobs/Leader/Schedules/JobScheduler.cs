@@ -4,10 +4,12 @@ using Swarm.Store;
 
 namespace Swarm.Jobs;
 
-/// <summary>The part of <see cref="ClaimController"/> that adds the jobs of schedules. Its methods return false if the turn has no room.</summary>
+/// <summary>
+/// Enqueues scheduled jobs for <see cref="ClaimController"/>. Methods return false when the turn's write budget is exhausted.
+/// </summary>
 internal static class JobScheduler
 {
-    // Between two such steps, the jobs of the queue can start.
+    // Process schedules in batches so that the queue's jobs can start in between.
     private const int MaxSchedulesPerStep = 250;
 
     /// <summary>Stores the schedules that hosts declare for a job kind, and removes those that they no longer declare.</summary>
@@ -30,10 +32,10 @@ internal static class JobScheduler
         return ids.TrueForAll(id => TryReconcile(context, work, hosts, id));
     }
 
-    /// <summary>Checks the next schedules that have changed or are due.</summary>
-    /// <param name="context">The turn.</param>
+    /// <summary>Processes the next batch of changed or due schedules.</summary>
+    /// <param name="context">The current controller turn.</param>
     /// <param name="work">A queue with a stored status.</param>
-    /// <param name="hasSpace">False if planned times must wait.</param>
+    /// <param name="hasSpace">False to postpone due occurrences because storage is full.</param>
     public static bool TryAdvance(IControllerContext context, WorkIndex work, bool hasSpace)
     {
         ScheduleIndex index = work.Schedules;

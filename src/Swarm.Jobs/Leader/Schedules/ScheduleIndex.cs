@@ -5,7 +5,7 @@ using Swarm.Manager;
 
 namespace Swarm.Jobs;
 
-/// <summary>The schedules of one queue: which of them the controller must check, and when. Not thread-safe.</summary>
+/// <summary>Tracks which of a queue's schedules the controller must check, and when. Not thread-safe.</summary>
 internal sealed class ScheduleIndex
 {
     private static readonly Comparer<(DateTimeOffset Due, string Id)> ByDue = Comparer<(DateTimeOffset Due, string Id)>.Create(
@@ -19,7 +19,7 @@ internal sealed class ScheduleIndex
 
     public int Count => _dueById.Count;
 
-    /// <summary>Gets the ids of the schedules to check. Some can have been removed.</summary>
+    /// <summary>Gets the ids of the schedules to check, some of which may have been removed.</summary>
     public WorkQueue<string> Changed { get; } = new();
 
     /// <summary>Gets the schedules that hosts have declared in code, by id.</summary>
@@ -30,14 +30,14 @@ internal sealed class ScheduleIndex
 
     public DateTimeOffset? NextDue => _due.Count == 0 ? null : _due.Min.Due;
 
-    /// <summary>Gets the schedules that have a next time, the earliest first.</summary>
+    /// <summary>Gets the schedules with an upcoming occurrence, earliest first.</summary>
     public IEnumerable<(DateTimeOffset Due, string Id)> Due => _due;
 
     public bool Contains(string id) => _dueById.ContainsKey(id);
 
     public int CountOpenJobs(string id) => _openJobs.GetValueOrDefault(id);
 
-    /// <summary>Describes the first problem. Empty if there is none.</summary>
+    /// <summary>Describes the first problem, or returns an empty string if there is none.</summary>
     public string DescribeProblems()
     {
         if (_problems.Count == 0)
@@ -86,7 +86,7 @@ internal sealed class ScheduleIndex
         }
     }
 
-    /// <summary>Moves some of the schedules that are due to <see cref="Changed"/>, until it has a length.</summary>
+    /// <summary>Moves due schedules to <see cref="Changed"/> until it reaches the given length.</summary>
     public void TakeDue(DateTimeOffset now, int length)
     {
         while (Changed.Count < length && NextDue <= now)
@@ -97,7 +97,7 @@ internal sealed class ScheduleIndex
         }
     }
 
-    /// <summary>Notes a job that appears in the store (1) or disappears (-1).</summary>
+    /// <summary>Updates the counts when a job is added (1) or removed (-1).</summary>
     public void CountJob(ClaimEntry job, int sign)
     {
         if (job.ScheduleId is not { } id)

@@ -12,7 +12,9 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
 
-/// <summary>The jobs of one schedule. Each planned time adds at most one, whose id contains this time. Valid for one plan.</summary>
+/// <summary>
+/// Plans one schedule's jobs. Each occurrence enqueues at most one job, whose id contains the scheduled time. Valid for one plan.
+/// </summary>
 internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStoreReader head) : CronPlanner
 {
     private const int MaxShortReason = 200;
@@ -30,7 +32,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     protected override bool IsRunning => work.Schedules.CountOpenJobs(schedule.Id) >= (IsParallel ? ClaimLimits.MaxOverlappingRuns : 1);
 
-    // A job of another schedule waits for its workers, which can have been scaled to zero.
+    // Schedules set at run time enqueue even without a host, because their workers may be scaled to zero.
     protected override bool LacksHost => schedule.IsDeclared && work.UnusedSince is not null;
 
     protected override ulong NextRunNumber => schedule.Runs + 1;
@@ -102,7 +104,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         }
     }
 
-    /// <summary>Checks the sizes of a rule, and returns a copy without unknown fields.</summary>
+    /// <summary>Validates a rule and returns a copy without unknown fields.</summary>
     /// <exception cref="SwarmException">The rule is not valid.</exception>
     public static ScheduleRule Validate(ScheduleRule? rule)
     {
@@ -126,7 +128,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         };
     }
 
-    /// <summary>Returns a schedule with a rule and a job. It keeps the pause, and as much of the history as still applies.</summary>
+    /// <summary>Returns a schedule with the given rule and job, preserving its paused state and any history that still applies.</summary>
     public static JobSchedule Change(JobSchedule? stored, string id, ScheduleRule rule, string work, JobSpec job, long nowMs)
     {
         JobSchedule changed = stored?.Clone() ?? new JobSchedule { Id = id, Status = new() };
@@ -139,7 +141,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
         if (stored?.Work != work)
         {
-            // The jobs of these entries are of another kind.
+            // The existing history refers to jobs of a different kind.
             changed.Status.History.Clear();
             changed.LastJobKey = "";
         }
@@ -150,7 +152,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         return changed;
     }
 
-    /// <summary>Creates a job of a schedule. Call it after the next time has been planned.</summary>
+    /// <summary>Creates a job for a schedule. Call this after planning the next occurrence.</summary>
     public static Claim CreateJob(JobSchedule schedule, string key, DateTimeOffset? planned)
     {
         Claim claim = JobClaims.Create(schedule.Work, key, schedule.Job);
@@ -207,7 +209,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     {
         bool hasChanged = false;
 
-        // An operator has repeated a failed run, so its alert must end.
+        // Clear the alert for a failed run that an operator has successfully retried.
         foreach (PlannedRun run in schedule.Status.History)
         {
             if (run.Outcome == Outcome.Failed && FindJob(run) is { State: State.Succeeded })
@@ -222,10 +224,10 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         return hasChanged || HasChanged;
     }
 
-    /// <summary>Stores a plan, and adds its job.</summary>
+    /// <summary>Stores the plan and enqueues its job.</summary>
     public void Store(ClaimTransaction claims)
     {
-        // Otherwise a handler that always fails would fill its queue.
+        // Delete failed jobs as they leave the schedule's history, or a handler that always fails would fill its queue.
         IEnumerable<PlannedRun> forgotten = schedule.Status.History.ExceptBy(Status.History.Select(GetKey), GetKey);
         foreach (PlannedRun run in forgotten.Where(static run => run.Outcome == Outcome.Failed))
         {
@@ -267,11 +269,11 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
         Claim claim = CreateJob(changed, GetKey(run), run.Times.First.ToDateTimeOffset());
 
-        // The schedule must see how its job has ended.
+        // Retain the job until the schedule has observed its outcome.
         claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, 1);
         if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronRule? rule, out _))
         {
-            // Further missed times wait. They must not take the retries of this one.
+            // Other misfires are pending, but they must not cut off this job's retries.
             claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds()
                 ?? 0;
         }

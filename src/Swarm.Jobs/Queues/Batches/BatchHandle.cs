@@ -4,7 +4,9 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>A batch, identified by its final job. It resolves its sink on use, because the runner creates it on a vital thread.</summary>
+/// <summary>
+/// A batch, identified by its final job. The sink is resolved lazily, because the runner creates this handle on a dedicated thread.
+/// </summary>
 internal sealed class BatchHandle(string kind, string key, IServiceProvider services) : JobBatch
 {
     public override string Id => $"{kind}:{key}";

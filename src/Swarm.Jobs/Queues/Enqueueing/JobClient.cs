@@ -8,7 +8,7 @@ namespace Swarm.Jobs;
 
 /// <summary>Runs the middleware for a job, checks its options, and sends its command to a sink.</summary>
 /// <param name="catalog">The job kinds.</param>
-/// <param name="services">The scope of the caller, from which the middleware gets its services.</param>
+/// <param name="services">The caller's scope, used to resolve middleware.</param>
 /// <param name="sink">Receives the commands.</param>
 internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, JobSink sink) : IJobClient
 {
@@ -61,7 +61,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         }
         finally
         {
-            // The middleware of these calls uses the scope of the caller.
+            // Wait for pending calls, because their middleware uses the caller's scope.
             foreach (Task call in calls)
             {
                 await call.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
@@ -159,7 +159,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
         async Task<EnqueueResult> RunAsync()
         {
-            // A singleton has no scope, but the middleware can need scoped services.
+            // A singleton caller has no scope, but middleware may need scoped services.
             await using AsyncServiceScope? own = services == catalog.Root ? services.CreateAsyncScope() : null;
             JobMiddleware[] all = [.. (own?.ServiceProvider ?? services).GetServices<JobMiddleware>()];
             return await CallAsync(0, new EnqueueContext(job!, queue.Name, options), cancellationToken);
@@ -266,7 +266,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         }
     }
 
-    // Returns when the command is on its way. So asynchronous middleware does not change the order of the jobs.
+    // Returns once the command has reached the sink, so that asynchronous middleware cannot reorder jobs.
     private async ValueTask<Task<EnqueueResult>> BeginAsync<TJob>(TJob job, EnqueueOptions? options, CancellationToken cancellationToken)
     {
         if (!catalog.HasMiddleware)

@@ -9,15 +9,15 @@ namespace Swarm.Jobs;
 [Experimental("SWARM001")]
 public abstract class JobSink
 {
-    /// <summary>Gets whether a job may never reach the cluster, although this sink has received it.</summary>
+    /// <summary>Gets whether delivery is deferred, so that an accepted job might never reach the cluster.</summary>
     internal virtual bool StoresLater => false;
 
     /// <summary>Gets the runner, for calls that wait or list.</summary>
-    /// <exception cref="InvalidOperationException">This program has no node.</exception>
+    /// <exception cref="InvalidOperationException">This process is not a cluster node.</exception>
     internal virtual ClaimRunner Runner =>
         throw new InvalidOperationException("To wait for jobs, to list them, or to read schedules, a program needs a running node.");
 
-    /// <summary>Waits until commands are received in the order of their calls.</summary>
+    /// <summary>Waits until the sink can deliver commands in call order.</summary>
     internal virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Executes a command, such as an enqueue or a schedule change. Throw to reject it: the caller gets the exception.</summary>

@@ -7,7 +7,7 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>Sends the commands of a process without a node to the managers, in order. Thread-safe.</summary>
+/// <summary>Sends commands to the managers in order, from a process that is not a cluster node. Thread-safe.</summary>
 internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposable, IDisposable
 {
     public JobConnection Connection { get; } = JobConnection.Create(client);
@@ -28,6 +28,6 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
 
     public ValueTask DisposeAsync() => client.DisposeAsync();
 
-    // A small program often disposes its services synchronously. The connections close by themselves.
+    // Small applications often dispose their services synchronously. The connections close in the background.
     public void Dispose() => _ = DisposeAsync().AsTask();
 }

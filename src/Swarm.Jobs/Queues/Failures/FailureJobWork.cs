@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>The job kind to which the leader adds a job for each failed job of another kind.</summary>
+/// <summary>The job kind for a failure handler. The leader enqueues one of these jobs whenever a job of the handled kind fails.</summary>
 internal sealed class FailureJobWork<TJob, THandler>(
     WorkOffer offer,
     JobOptions options,

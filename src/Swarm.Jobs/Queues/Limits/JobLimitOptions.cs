@@ -3,24 +3,26 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>Limits for a queue in the whole cluster. The leader keeps them exactly, also across elections. Not thread-safe.</summary>
-/// <remarks>Set them on the hosts that run the jobs. If these differ, for example during a deployment, the strictest limits apply.</remarks>
+/// <summary>Cluster-wide limits for a queue. The leader enforces them exactly, even across elections. Not thread-safe.</summary>
+/// <remarks>
+/// Set the limits on the hosts that run the jobs. If hosts disagree, for example during a deployment, the strictest limits apply.
+/// </remarks>
 public sealed class JobLimitOptions
 {
-    /// <summary>Gets or sets how many jobs run at the same time.</summary>
-    /// <value>Default: null, which means no limit. At least 1.</value>
+    /// <summary>Gets or sets the maximum number of concurrent jobs.</summary>
+    /// <value>At least 1, or null (the default) for no limit.</value>
     public int? MaxConcurrency { get; set; }
 
-    /// <summary>Gets or sets how many jobs of each <see cref="EnqueueOptions.Partition"/> run at the same time.</summary>
-    /// <value>Default: null, which means no limit. At least 1.</value>
+    /// <summary>Gets or sets the maximum number of concurrent jobs per <see cref="EnqueueOptions.Partition"/>.</summary>
+    /// <value>At least 1, or null (the default) for no limit.</value>
     public int? MaxConcurrencyPerPartition { get; set; }
 
-    /// <summary>Gets or sets how many attempts start in any period.</summary>
-    /// <value>Default: null, which means no limit.</value>
+    /// <summary>Gets or sets the maximum rate at which attempts start.</summary>
+    /// <value>The rate, or null (the default) for no limit.</value>
     public JobRate? Rate { get; set; }
 
-    /// <summary>Gets or sets how many attempts of each <see cref="EnqueueOptions.Partition"/> start in any period.</summary>
-    /// <value>Default: null, which means no limit.</value>
+    /// <summary>Gets or sets the maximum rate at which attempts start in each <see cref="EnqueueOptions.Partition"/>.</summary>
+    /// <value>The rate, or null (the default) for no limit.</value>
     public JobRate? RatePerPartition { get; set; }
 
     internal QueueLimits? ToMessage() =>

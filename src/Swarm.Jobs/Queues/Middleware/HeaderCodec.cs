@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs;
 
-/// <summary>Converts the headers of a job. The leader stores them as bytes, so a job without headers costs nothing.</summary>
+/// <summary>Serializes job headers. The leader stores them as bytes, so a job without headers has no overhead.</summary>
 internal static class HeaderCodec
 {
     /// <exception cref="ArgumentException">A value is null, or the headers are too large.</exception>
@@ -16,7 +16,7 @@ internal static class HeaderCodec
             return ByteString.Empty;
         }
 
-        // Equal headers must give equal bytes, so that a schedule that is set again does not change.
+        // Serialize deterministically, so that setting the same schedule again is not seen as a change.
         var message = new JobHeaders();
         foreach ((string name, string? value) in headers.OrderBy(static header => header.Key, StringComparer.Ordinal))
         {

@@ -4,10 +4,10 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>Sends the last progress of an attempt to the leader, until the attempt ends. Thread-safe.</summary>
+/// <summary>Periodically reports a running attempt's latest progress to the leader. Thread-safe.</summary>
 internal sealed class AttemptProgress(ClaimRun run, ClaimRunner runner)
 {
-    // A new leader does not have the progress, so an unchanged one is sent again after some intervals.
+    // Progress is lost when the leader changes, so resend it periodically even if it is unchanged.
     private const int IntervalsUntilRepeat = 10;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
@@ -43,7 +43,7 @@ internal sealed class AttemptProgress(ClaimRun run, ClaimRunner runner)
                 }
                 catch (SwarmException)
                 {
-                    // The progress is only a hint. The lease reports an outage.
+                    // Progress is best-effort. Outages are reported by the lease.
                 }
             }
 

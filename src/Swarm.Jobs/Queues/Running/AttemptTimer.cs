@@ -3,7 +3,7 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>The timeout of an attempt. The time in which the application could not run does not count. Thread-safe.</summary>
+/// <summary>Enforces an attempt's timeout, excluding time during which the application was unable to run. Thread-safe.</summary>
 internal sealed class AttemptTimer : IDisposable
 {
     private readonly ClaimRun _run;
@@ -29,7 +29,7 @@ internal sealed class AttemptTimer : IDisposable
     {
         HostLoad? now = _runner.Host?.RefreshLoad();
 
-        // The handler itself can be the one that blocks the pool.
+        // Cap the allowance for thread pool starvation, because the handler itself may be causing it.
         TimeSpan blocked = (now?.TotalBlocked - _before?.TotalBlocked) ?? TimeSpan.Zero;
         TimeSpan paused = (now?.TotalPaused - _before?.TotalPaused) ?? TimeSpan.Zero;
         TimeSpan lost = paused + (blocked < LeaseTimes.MaxStandstill ? blocked : LeaseTimes.MaxStandstill);

@@ -15,7 +15,7 @@ internal sealed class HostedAttempt : JobAttempt
     private ulong _lastCheckpoint;
     private AttemptProgress? _progress;
 
-    /// <summary>Gets the run that holds the job. Null if the job runs without a cluster.</summary>
+    /// <summary>Gets the run that holds the job, or null if the job is running without a cluster.</summary>
     internal (ClaimRun Run, ClaimRunner Runner)? Holder { get; init; }
 
     internal ClaimRun? Run => Holder?.Run;

@@ -56,7 +56,7 @@ internal static class JobJson
         }
     }
 
-    /// <summary>Explains why a contract is unsafe for stored data. Null if it is safe.</summary>
+    /// <summary>Returns the reason a contract is unsafe for stored data, or null if it is safe.</summary>
     public static string? FindProblem(JsonTypeInfo json)
     {
         ArgumentNullException.ThrowIfNull(json);

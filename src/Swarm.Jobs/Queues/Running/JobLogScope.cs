@@ -3,7 +3,7 @@ using System.Collections;
 
 namespace Swarm.Jobs;
 
-/// <summary>The scope of all log lines of an attempt. Immutable.</summary>
+/// <summary>The logging scope for a job attempt. Immutable.</summary>
 internal sealed class JobLogScope(JobAttempt attempt) : IReadOnlyList<KeyValuePair<string, object?>>
 {
     public int Count => 4;

@@ -7,7 +7,9 @@ using Swarm.Core;
 
 namespace Swarm.Jobs;
 
-/// <summary>The span and the metrics of one enqueue or one attempt, as in OpenTelemetry's conventions for messaging. Not thread-safe.</summary>
+/// <summary>
+/// Records the span and metrics for one enqueue or attempt, following the OpenTelemetry messaging conventions. Not thread-safe.
+/// </summary>
 internal sealed class JobTelemetry : IDisposable
 {
     private const string Send = "send";
@@ -84,16 +86,16 @@ internal sealed class JobTelemetry : IDisposable
         _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", $"{_kind}:{key}");
     }
 
-    /// <summary>Gets the id of the trace. Null if nobody listens.</summary>
+    /// <summary>Gets the trace ID, or null if there is no listener.</summary>
     public string? TraceId => _activity?.TraceId.ToHexString();
 
-    /// <summary>Starts an enqueue, and writes its trace context to the job.</summary>
+    /// <summary>Starts tracking an enqueue and propagates its trace context to the job.</summary>
     public static JobTelemetry StartSend(ClaimCommand command, ClaimRunner runner)
     {
         JobSpec job = command.Enqueue.Job;
         var send = new JobTelemetry(Send, command.Work, command.Key, queue: null, job.TraceParent, runner);
 
-        // A job from an outbox already has the context of its caller.
+        // A job relayed from an outbox already carries the original caller's context.
         job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : job.TraceParent;
         return send;
     }
@@ -122,12 +124,12 @@ internal sealed class JobTelemetry : IDisposable
         }
         catch (Exception e)
         {
-            // The job is stored, or its handler has ended. A listener must not change this result.
+            // The operation has already finished, and a faulty listener must not change its outcome.
             ClaimLog.CallbackFailed(_logger, Listener, e);
         }
     }
 
-    // The message is code of the application. A job must end in the same way with and without a listener.
+    // Exception.Message can be overridden and may throw. Attaching a listener must not change a job's outcome.
     private static string? ReadMessage(Exception error)
     {
         try

@@ -7,13 +7,13 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>Runs the attempts of the jobs of one kind, and decides about their retries.</summary>
+/// <summary>Runs attempts for one job kind and decides whether to retry them.</summary>
 internal abstract class JobWork(WorkOffer offer, JobOptions options, IServiceProvider services) : ClaimWork(offer)
 {
-    // The timeouts of the handler's own calls fire right after a pause.
+    // Timeouts inside a handler fire right after a process pause, so failures within this window are blamed on the pause.
     private static readonly TimeSpan AfterPause = TimeSpan.FromSeconds(2);
 
-    // A handler calls its API soon after its start, but the first call of a process is slow.
+    // The longest we allow for a handler to make its rate-limited call. It is usually quick, but the first call in a process is slow.
     private static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(1);
 
     private readonly IServiceScopeFactory _scopes = services.GetRequiredService<IServiceScopeFactory>();
@@ -23,7 +23,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
 
     public string Name { get; } = ClaimIds.GetName(offer.Work);
 
-    /// <summary>Gets the type with which callers select the kind. Null for a schedule without arguments or a failure handler.</summary>
+    /// <summary>Gets the type that identifies this kind to callers, or null for failure handlers and schedules without arguments.</summary>
     public Type? Type { get; init; }
 
     public IServiceProvider Services { get; } = services;
@@ -71,7 +71,8 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
         }
         catch (Exception e) when (e is not ClaimLostException)
         {
-            // Some libraries report a cancellation with an exception of their own. A deployment must not use up the retries.
+            // Some libraries report cancellation with a custom exception type. Release the job so that a deployment doesn't use up its
+            // retries.
             if (run.Stop is not null || !run.IsHeld)
             {
                 return run.CreateRelease();
@@ -85,11 +86,11 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
         }
     }
 
-    /// <summary>Reads the arguments of a job.</summary>
-    /// <exception cref="UnreadableJobException">This version cannot read them.</exception>
+    /// <summary>Deserializes a job's arguments.</summary>
+    /// <exception cref="UnreadableJobException">This version of the application cannot deserialize them.</exception>
     public abstract object Read(JobRecord job);
 
-    /// <summary>Calls the middleware and the handler, in a new scope.</summary>
+    /// <summary>Invokes the middleware and the handler in a new scope.</summary>
     public async Task InvokeAsync(Claim claim, HostedAttempt attempt, CancellationToken stop)
     {
         object job = Read(claim.Job);
@@ -127,7 +128,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
                     );
             }
 
-            // Middleware that waits would leave the thread, so only the handler gets it.
+            // Only the handler runs on the dedicated thread, because an await in middleware would switch away from it.
             return options.UseDedicatedThreads && attempt.Holder is var (run, runner)
                 ? runner.RunBlockingCodeAsync(run, () => StartAsync(context.Job, token))
                 : StartAsync(context.Job, token);
@@ -146,10 +147,10 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
     /// <summary>Creates and calls the handler.</summary>
     protected abstract Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop);
 
-    // Synchronous handlers wait for their tasks with Wait and Result.
+    // Handlers that block with Wait or Result throw their exceptions wrapped in an AggregateException.
     private static Exception Unwrap(Exception error) => error is AggregateException { InnerExceptions: [var only] } ? Unwrap(only) : error;
 
-    // The leader cannot know when a handler has begun. So the attempt counts for a rate until this report, or until its end.
+    // The leader can't see when a handler starts, so the attempt holds its rate limit permit until this report arrives or it finishes.
     private static ITimer? ReportStartLater(ClaimRun run, ClaimRunner runner)
     {
         if (run.Claim.Job.Permit is not { } permit)
@@ -176,11 +177,11 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
     {
         ClaimLog.AttemptInterrupted(logger, ClaimIds.Describe(run.Claim), circumstance, error);
 
-        // An overloaded host must not get the job back at once.
+        // Delay the retry so that an overloaded host doesn't get the job straight back.
         return run.CreateRelease(isStopping ? 0 : (long)options.Retry.Delay.TotalMilliseconds);
     }
 
-    // Finds the event of the host that can have caused an exception of a handler.
+    // Describes a host condition that could explain the handler's exception, or returns null if there is none.
     private string? FindCircumstance(ClaimRun run, ClaimRunner runner, Exception error, long started)
     {
         if (error is ObjectDisposedException && IsHostDisposed())
@@ -194,7 +195,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
             return "during the stop of the host";
         }
 
-        // A long job outlives its locks and its calls, and can notice this much later. So an outage excuses the rest of the attempt.
+        // A long-running job may notice a lost lock or failed call well after an outage, so the outage covers the rest of the attempt.
         bool isOfCluster = error is OperationCanceledException or SwarmException { Code: SwarmErrorCode.Unavailable };
         if (run.KeptUntil is not null || (run.HasSeenOutage && isOfCluster))
         {
@@ -207,7 +208,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
             return "after a pause of the process";
         }
 
-        // A handler that blocks the pool itself must still be able to fail.
+        // Only timeouts are excused, so that a handler that starves the thread pool itself can still fail.
         return HasJustEnded(load?.LastBlockTimestamp) && IsTimeout(error) ? "while the thread pool was blocked" : null;
 
         bool HasJustEnded(long? timestamp) => timestamp is { } end && end > started && runner.Mailbox.Time.GetElapsedTime(end) < AfterPause;
@@ -304,6 +305,6 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
     }
 }
 
-/// <summary>This version of the application cannot read a job. Its handler has not run.</summary>
+/// <summary>Thrown when this version of the application cannot deserialize a job. The handler has not run.</summary>
 #pragma warning disable CA1032, CA1064 // Only the jobs throw and catch it.
 internal sealed class UnreadableJobException(Exception cause) : Exception(cause.Message, cause);

@@ -8,13 +8,13 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs;
 
-/// <summary>A job kind whose jobs are JSON, and go to an <see cref="IJobHandler{TJob}"/>.</summary>
-/// <typeparam name="TJob">The type of the jobs.</typeparam>
-/// <param name="offer">What the leader learns about the kind.</param>
-/// <param name="options">Its options.</param>
-/// <param name="services">The services of the application.</param>
-/// <param name="json">Converts the jobs.</param>
-/// <param name="getHandler">Gets the handler from a scope. Null if this host only enqueues.</param>
+/// <summary>A job kind whose jobs are stored as JSON and processed by an <see cref="IJobHandler{TJob}"/>.</summary>
+/// <typeparam name="TJob">The job type.</typeparam>
+/// <param name="offer">Describes the kind to the leader.</param>
+/// <param name="options">The kind's options.</param>
+/// <param name="services">The application's services.</param>
+/// <param name="json">The job's JSON contract.</param>
+/// <param name="getHandler">Resolves the handler from a scope, or null if this host only enqueues.</param>
 internal sealed class TypedJobWork<TJob>(
     WorkOffer offer,
     JobOptions options,
@@ -44,7 +44,8 @@ internal sealed class TypedJobWork<TJob>(
 
     public override object Read(JobRecord job)
     {
-        // An EmptyJob accepts any JSON, so the schedule would silently use up the jobs of a former kind with its name.
+        // EmptyJob accepts any JSON, so without this check a schedule would silently consume jobs left by an earlier kind with the same
+        // name.
         if (typeof(TJob) == typeof(EmptyJob) && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
         {
             const string Message =
@@ -52,7 +53,7 @@ internal sealed class TypedJobWork<TJob>(
             throw new UnreadableJobException(new JsonException(Message));
         }
 
-        // A job whose members all have defaults accepts the empty job of such a schedule.
+        // Conversely, a job type whose members all have defaults would accept a schedule's empty job.
         if (typeof(TJob) != typeof(EmptyJob) && job is { Planned: not null, Arguments.IsEmpty: true })
         {
             const string Message =
@@ -63,12 +64,12 @@ internal sealed class TypedJobWork<TJob>(
         return Deserialize(job.Arguments, json)!;
     }
 
-    /// <exception cref="UnreadableJobException">This version cannot read the job.</exception>
+    /// <exception cref="UnreadableJobException">This version of the application cannot deserialize the job.</exception>
     public static TJob Deserialize(ByteString data, JsonTypeInfo<TJob> json)
     {
         try
         {
-            // The leader stores no arguments for a planned time.
+            // A schedule without arguments stores an empty payload.
             return JsonSerializer.Deserialize(data.IsEmpty ? "{}"u8 : data.Span, json) ?? throw new JsonException("The JSON is null.");
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 
 namespace Swarm.Jobs;
 
-/// <summary>The job of a handler that takes no arguments.</summary>
+/// <summary>The placeholder job for a handler that takes no arguments.</summary>
 internal sealed record EmptyJob;
 
 [JsonSerializable(typeof(EmptyJob))]

@@ -7,7 +7,7 @@ namespace Swarm.Jobs;
 /// <summary>Manages schedules through the application's job sink. Thread-safe.</summary>
 internal sealed class JobSchedules(IServiceProvider scope) : JobScheduleClient(new SinkJobConnection(scope.GetRequiredService<JobSink>()))
 {
-    // A program that only manages schedules registers no job kinds, and so has no catalog.
+    // An application that only manages schedules registers no job kinds, so it has no catalog.
     private readonly JobClient _client = new(
         scope.GetService<JobCatalog>() ?? new JobCatalog(scope),
         scope,

@@ -2,17 +2,17 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// A clock that never shows less time than has really passed. On Linux, the monotonic clock stops while the machine is suspended. A holder
-/// of a lease must count this time, too. Belongs to one mailbox.
+/// A clock that never underestimates elapsed time. On Linux, the monotonic clock stops while the machine is suspended, but a lease holder
+/// must count that time too. Confined to one mailbox.
 /// </summary>
-/// <param name="time">The system time, which can change, and a monotonic counter.</param>
+/// <param name="time">Provides the system time, which can jump, and a monotonic counter.</param>
 internal sealed class LeaseClock(TimeProvider time)
 {
     private long _count = time.GetTimestamp();
     private DateTimeOffset _system = time.GetUtcNow();
     private DateTimeOffset _now = time.GetUtcNow();
 
-    /// <summary>Gets the current time. It never goes back. If someone sets the system time forward, this time follows.</summary>
+    /// <summary>Gets the current time. It follows forward jumps in the system time but never moves backward.</summary>
     public DateTimeOffset Now
     {
         get

@@ -2,10 +2,10 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// The time until which one lease is valid. Any thread can compare it with the clock, so the result is also right after a pause of the process.
-/// Like <see cref="LeaseClock"/>, it counts the time for which the machine was suspended. Thread-safe.
+/// A lease's expiration time. It is checked directly against the clock, so the result is correct even right after a process pause. Like
+/// <see cref="LeaseClock"/>, it counts time during which the machine was suspended. Thread-safe.
 /// </summary>
-/// <param name="isAlone">Checks whether no other host could get the claims of the lease. It is then valid at any time.</param>
+/// <param name="isAlone">Returns true if no other host could take over the lease's claims, in which case the lease does not expire.</param>
 internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = null)
 {
     private volatile Period? _period;
@@ -20,10 +20,10 @@ internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = nul
     /// <summary>Gets whether the monotonic clock has reached the deadline. The system time can reach it earlier.</summary>
     public bool HasRunOut => _period is not { } period || time.GetElapsedTime(period.Timestamp) >= period.Length;
 
-    /// <summary>Sets the deadline. Call it in the mailbox of the clock.</summary>
+    /// <summary>Sets the deadline. Must be called on the clock's mailbox.</summary>
     public void Set(DateTimeOffset end, LeaseClock clock)
     {
-        // With this order, a pause between the reads makes the period shorter.
+        // Read in this order so that a pause between the reads can only shorten the period.
         long timestamp = time.GetTimestamp();
         DateTimeOffset systemTime = time.GetUtcNow();
         _period = new Period(timestamp, systemTime, end - clock.Now);

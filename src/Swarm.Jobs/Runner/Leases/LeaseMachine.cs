@@ -2,25 +2,25 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Decides when this host renews its lease, and when it has lost it. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Decides when this host renews its lease and when the lease is lost. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// If no request succeeds for <see cref="LeaseTimes.StopAfter"/>, the lease is lost, and all its work must stop. The work then ends before
-/// <see cref="LeaseTimes.Duration"/> has passed, and until then no other host gets its claims. A lost lease is never renewed again.
-/// A request without a response does not delay the next one, and its response still counts when it arrives.
+/// If no request succeeds for <see cref="LeaseTimes.StopAfter"/>, the lease is lost and all its work must stop. This leaves the work time
+/// to exit before <see cref="LeaseTimes.Duration"/> elapses and its claims can be reassigned. A lost lease is never renewed. An unanswered
+/// request doesn't block the next one, and a late response still counts.
 /// </remarks>
-/// <param name="hostId">Identifies this start of the application.</param>
-/// <param name="times">The times of the lease.</param>
+/// <param name="hostId">Identifies this run of the application.</param>
+/// <param name="times">The lease timings.</param>
 internal sealed class LeaseMachine(string hostId, LeaseTimes times)
 {
-    // The number of failed requests in a row until the delay is at its maximum. The first attempts must fit into an election.
+    // Consecutive failures before the retry delay peaks. The first retries must be quick enough to fit within an election.
     private const int RetrySteps = 10;
 
     private int _number;
     private long _lastCall;
     private long _lastAnswered;
 
-    // The last request, while it has no result.
+    // The latest request, if it is still in flight.
     private Renewal? _call;
     private DateTimeOffset? _validUntil;
     private DateTimeOffset _nextCall;
@@ -32,10 +32,10 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
 
     public bool IsHeld => _validUntil is not null;
 
-    /// <summary>Gets the time at which the work must stop. Null if the host has no lease.</summary>
+    /// <summary>Gets when the work must stop, or null if the host has no lease.</summary>
     public DateTimeOffset? ValidUntil => _validUntil;
 
-    /// <summary>Gets the time from which the last renewal counts.</summary>
+    /// <summary>Gets when the last renewal took effect.</summary>
     public DateTimeOffset RenewedAt { get; private set; }
 
     public int LostLeases => _number;
@@ -43,19 +43,21 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     /// <summary>Gets whether this host has never lost a lease.</summary>
     public bool IsFirst => _number == 0;
 
-    /// <summary>Gets whether this host has requested its first lease, and has no response. The leader may already have given work to it.</summary>
+    /// <summary>
+    /// Gets whether the request for this host's first lease is still unanswered. The leader may already have assigned work to it.
+    /// </summary>
     public bool IsRequested => (_call is not null || Failures > 0) && !IsHeld && IsFirst;
 
-    /// <summary>Gets the number of failed requests in a row.</summary>
+    /// <summary>Gets the number of consecutive failed requests.</summary>
     public int Failures { get; private set; }
 
     public DateTimeOffset NextTimer => _validUntil < _nextCall ? _validUntil.Value : _nextCall;
 
-    /// <summary>Sends the next request without a delay, because it has news for the leader.</summary>
+    /// <summary>Skips the delay before the next request, so that the leader hears of a change promptly.</summary>
     public void Hurry() => _isUrgent = true;
 
-    /// <summary>Checks the time. Call it before any other input, and before work starts.</summary>
-    /// <returns>True if the lease was lost now.</returns>
+    /// <summary>Expires the lease if its deadline has passed. Call this before any other input and before starting work.</summary>
+    /// <returns>True if this call expired the lease.</returns>
     public bool TryExpire(DateTimeOffset now)
     {
         if (_validUntil is null || now < _validUntil)
@@ -68,24 +70,26 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
         return true;
     }
 
-    /// <summary>Renews a lease that is held, without a request. Only a host that is the whole cluster may do this.</summary>
+    /// <summary>Renews a held lease locally, without a request. Allowed only in a single-node cluster.</summary>
     public void RenewAlone(DateTimeOffset now)
     {
         RenewedAt = now;
         _validUntil = now + times.StopAfter;
     }
 
-    /// <summary>Ends a lease that is held. The next <see cref="TryExpire"/> reports the loss.</summary>
+    /// <summary>Gives up a held lease. The next <see cref="TryExpire"/> reports the loss.</summary>
     public void GiveUp(DateTimeOffset now) => _validUntil = now;
 
-    /// <summary>Sends no request for a while, so that the lease ends.</summary>
+    /// <summary>Holds off renewals to let the lease expire.</summary>
     public void Postpone(DateTimeOffset now)
     {
         _nextCall = now + times.RenewInterval;
         _isUrgent = false;
     }
 
-    /// <summary>Gets the request to send now, or null. It ends with <see cref="OnResponse"/> or <see cref="OnFailure"/>.</summary>
+    /// <summary>
+    /// Gets the request to send, or null if none is due. Report its outcome with <see cref="OnResponse"/> or <see cref="OnFailure"/>.
+    /// </summary>
     /// <param name="wantsLease">False if the host must not hold the lease yet, whatever the response says.</param>
     public Renewal? TryStartCall(DateTimeOffset now, bool wantsLease = true)
     {
@@ -122,8 +126,8 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
             _nextCall = call.Sent + times.RenewInterval;
         }
 
-        // The creation of a lease waits for the disks, and perhaps for an election. If it leaves too little time for a renewal, work would
-        // start and stop again. So the lease counts only after the next request.
+        // Creating a lease waits for disk writes and possibly an election. If too little time is left to renew it, work would start only to
+        // stop again, so don't treat the lease as held until the next request.
         DateTimeOffset end = call.Sent + times.StopAfter;
         DateTimeOffset minEnd = IsHeld ? now : now + times.HedgeDelay;
         if (call.LeaseId == LeaseId && !isValid)

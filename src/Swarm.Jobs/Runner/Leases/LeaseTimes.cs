@@ -2,31 +2,31 @@
 namespace Swarm.Jobs;
 
 /// <summary>
-/// The times that a node uses for its leases. <see cref="StopAfter"/> and <see cref="EndAfter"/> count from the moment at which the node
-/// sent its last successful request.
+/// A node's lease timings. <see cref="StopAfter"/> and <see cref="EndAfter"/> are measured from when the node sent its last successful
+/// request.
 /// </summary>
-/// <param name="Duration">The time from a renewal to the end of a lease, for the leader.</param>
+/// <param name="Duration">How long the leader honors a lease after a renewal.</param>
 internal sealed record LeaseTimes(TimeSpan Duration)
 {
-    /// <summary>The shortest times with which the work continues during an election.</summary>
+    /// <summary>The shortest timings that keep work running through an election.</summary>
     public static readonly LeaseTimes Default = new(new LeaseOptions().Duration);
 
-    /// <summary>The time after which a job asks for the long lease.</summary>
+    /// <summary>How long a job runs before it requests the long lease.</summary>
     public static readonly TimeSpan LongRunTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>The maximum time from a failed request to the next one. The first delays are shorter.</summary>
+    /// <summary>The maximum delay before retrying a failed request. Early retries use shorter delays.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>How long the thread pool can be starved before the host gives its work away.</summary>
     public static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
 
-    /// <summary>The same limit during shutdown.</summary>
+    /// <summary>How long the thread pool can be starved during shutdown before the host gives its work away.</summary>
     public static readonly TimeSpan MaxStandstillAtStop = TimeSpan.FromSeconds(5);
 
-    /// <summary>Gets the duration of the lease for long jobs.</summary>
+    /// <summary>Gets the lease duration for long-running jobs.</summary>
     public TimeSpan LongDuration { get; init; } = Duration;
 
-    /// <summary>Gets the times for long jobs.</summary>
+    /// <summary>Gets the timings for long-running jobs.</summary>
     public LeaseTimes Long => new(LongDuration);
 
     /// <summary>Gets how long a renewal can go unanswered before the host also tries other managers.</summary>
@@ -42,8 +42,8 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     public TimeSpan MaxStall => Duration / 2;
 
     /// <summary>
-    /// Gets the time after which the work must have ended. The rest of <see cref="Duration"/> is a margin: the clocks of the node and the
-    /// leader can differ by 13 % in speed.
+    /// Gets the deadline for work to have stopped. The rest of <see cref="Duration"/> is a safety margin that tolerates 13% clock drift
+    /// between the node and the leader.
     /// </summary>
     public TimeSpan EndAfter => Duration * 13 / 15;
 }

@@ -5,10 +5,10 @@ using Swarm.Core;
 namespace Swarm.Jobs;
 
 /// <summary>
-/// Makes a lease evidence of progress, not just of life. If renewals succeed while assignments or reports are stuck, the host gives up its
-/// lease and backs off (Huang et al., "Gray Failure", HotOS 2017). Deterministic state machine without clock or I/O. Not thread-safe.
+/// Detects a host that is alive but not making progress. If renewals succeed while assignments or reports are stuck, the host gives up its
+/// lease and backs off (Huang et al., "Gray Failure", HotOS 2017). A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <remarks>Only the time between renewals counts in which the leader was keeping up, so slow disks or an election cost no lease.</remarks>
+/// <remarks>Stall time accrues only while the leader is keeping up, so slow disks or an election don't cost the host its lease.</remarks>
 internal sealed class StallMachine(LeaseTimes times)
 {
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMinutes(5);
@@ -26,9 +26,9 @@ internal sealed class StallMachine(LeaseTimes times)
     /// <summary>Gets what was stuck. Empty unless the host is backing off.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <summary>Compares the progress of the host with that at the previous renewal.</summary>
+    /// <summary>Checks whether the host has made progress since the previous renewal.</summary>
     /// <param name="response">The response to the renewal.</param>
-    /// <param name="progress">How far the host has come.</param>
+    /// <param name="progress">The host's current progress.</param>
     /// <returns>True if the host must give up its lease now.</returns>
     public bool OnRenewed(RenewLeaseResponse response, HostProgress progress, DateTimeOffset now)
     {
@@ -71,8 +71,8 @@ internal sealed class StallMachine(LeaseTimes times)
     }
 }
 
-/// <summary>How far a host has come in receiving and reporting work.</summary>
-/// <param name="StreamIndex">The log index of the last message of its claim stream.</param>
+/// <summary>A host's progress in receiving and reporting work.</summary>
+/// <param name="StreamIndex">The log index of the last message on its claim stream.</param>
 /// <param name="StreamMessages">The number of stream messages that it has received.</param>
 /// <param name="HasReports">Whether any report is waiting for the leader.</param>
 /// <param name="ReportResponses">The number of responses to its reports.</param>

@@ -9,10 +9,9 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Server interceptor that checks clients again on the leader. Thread-safe.</summary>
+/// <summary>A server interceptor that reauthorizes clients on the leader. Thread-safe.</summary>
 /// <remarks>
-/// A manager accepts connections before it has read its log. So the manager that received the call may not have known yet that the client
-/// was revoked. The state of the leader contains all revoked clients.
+/// A manager accepts connections before it has replayed its log, so it may not know yet that a client was revoked. The leader always does.
 /// </remarks>
 /// <param name="manager">The manager that executes the call.</param>
 internal sealed class ClientCheck(SwarmManager manager) : Interceptor
@@ -50,7 +49,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         return continuation(requestStream, context);
     }
 
-    // Watches also run on other managers. The state of these managers can be too old to know a new client.
+    // Watches also run on followers, whose state may be too stale to include a new client.
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,

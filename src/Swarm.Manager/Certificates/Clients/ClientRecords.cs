@@ -11,23 +11,23 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Stores the clients of a cluster as resources, because all managers keep resources. The record only describes the client. Its certificate
-/// is valid until it expires or is blocked in the cluster object.
+/// Stores a cluster's clients as resources, which all managers preserve. A record only describes the client; its certificate stays valid
+/// until it expires or is blacklisted in the cluster object.
 /// </summary>
 internal static class ClientRecords
 {
-    /// <summary>The name of the extension, and the kind of the resources.</summary>
+    /// <summary>The extension name and resource kind.</summary>
     public const string Kind = "swarm.ext.v1.client";
 
-    // Names of resources must be unique among all kinds.
+    // Resource names must be unique across all kinds.
     private const string NamePrefix = Kind + ".";
 
-    /// <summary>Checks whether there is a client with an id. False for a client that was revoked.</summary>
+    /// <summary>Checks whether a client exists and has not been revoked.</summary>
     public static bool Exists(IStoreReader state, string id) => state.Get<Resource>(id) is { Kind: Kind };
 
     /// <summary>
-    /// Checks whether the cluster issued exactly this certificate to a client. The client can then use it until it expires, also after the
-    /// cluster has changed its root certificate. The key of a former root is not sufficient.
+    /// Checks whether the cluster issued this exact certificate to a client. If so, it is valid until it expires, even after a root
+    /// rotation. A signature from a previous root is not enough.
     /// </summary>
     public static bool IsIssued(IStoreReader state, string id, ByteString certificatePem, DateTimeOffset now) =>
         state.Get<Resource>(id) is { Kind: Kind } stored
@@ -43,9 +43,9 @@ internal static class ClientRecords
     public static IEnumerable<ClientInfo> GetAll(IStoreReader state) =>
         state.ResourcesByKind(Kind).Select(Read).OrderBy(static c => c.Name, StringComparer.Ordinal);
 
-    /// <summary>Stores a client. It replaces an expired client with the same name.</summary>
+    /// <summary>Stores a client, replacing any expired client with the same name.</summary>
     /// <exception cref="SwarmException">
-    /// <see cref="SwarmErrorCode.AlreadyExists"/>: another client has this name, or the client has other permissions.
+    /// <see cref="SwarmErrorCode.AlreadyExists"/>: the name is taken, or the client exists with different permissions.
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: a client with the same key was revoked.
     /// <see cref="SwarmErrorCode.ResourceExhausted"/>: there are too many clients.
     /// </exception>
@@ -59,7 +59,7 @@ internal static class ClientRecords
             );
         }
 
-        // The clock can be ahead. So an expired client stays until its name or its place is needed.
+        // The clock may be ahead, so keep an expired client until its name is reused or the limit is reached.
         string? named = Find(tx, client.Name)?.Id;
         bool isFull = tx.ResourcesByKind(Kind).Count() >= maxClients;
         foreach (Resource other in tx.ResourcesByKind(Kind).ToList())
@@ -73,8 +73,7 @@ internal static class ClientRecords
         Resource? stored = Find(tx, client.Name);
         if (stored?.Id == client.Id)
         {
-            // A repeated request has the same key, and so the same id. It gets a new certificate, but the earlier certificate stays valid.
-            // So the record describes the certificate that expires last.
+            // A retry has the same key and therefore the same ID. Both certificates are valid, so record the one that expires last.
             ClientInfo known = Read(stored);
             if (known.ReadOnly != client.ReadOnly || known.Restricted != client.Restricted)
             {
@@ -122,7 +121,7 @@ internal static class ClientRecords
     }
 
     /// <summary>Removes a client and blocks its certificate.</summary>
-    /// <param name="reference">The name or the id.</param>
+    /// <param name="reference">The client's name or ID.</param>
     /// <returns>The revoked client.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotFound"/>: there is no such client.</exception>
     public static ClientInfo Revoke(IStoreTransaction tx, string reference)
@@ -153,7 +152,7 @@ internal static class ClientRecords
     private static Resource? Find(IStoreReader state, string name) =>
         state.GetByName<Resource>(NamePrefix + name) is { Kind: Kind } stored ? stored : null;
 
-    // Another program can have changed the resource. Then only the id and the name are known.
+    // Another application may have modified the resource, in which case we fall back to its ID and name.
     private static ClientInfo Read(Resource stored)
     {
         if (ManagedKinds.ReadPayload<ClientInfo>(stored) is { } client && client.Id == stored.Id)

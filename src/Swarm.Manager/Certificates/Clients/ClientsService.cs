@@ -17,8 +17,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service that creates, lists and revokes clients. A client is a program that may call the control API but is not a node. Only
-/// managers may call this service. Thread-safe.
+/// The gRPC service that creates, lists and revokes clients: applications that can call the control API without being nodes. Only managers
+/// may call this service. Thread-safe.
 /// </summary>
 internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
 {
@@ -41,14 +41,15 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     private readonly AuthorityCache _authority;
 
     /// <summary>Creates the service.</summary>
-    /// <param name="writer">The writer of the store.</param>
+    /// <param name="writer">The store writer.</param>
     /// <param name="issuer">Signs certificates. The signing key comes from the cluster object in the store.</param>
-    /// <param name="time">The clock for the validity of certificates.</param>
-    /// <param name="managers">The managers. New clients receive their addresses.</param>
-    /// <param name="read">Returns the state for lists. With several managers, the read must be linearizable. Default: the committed state
-    /// of the writer.</param>
-    /// <param name="logger">Receives a message for each new and each revoked client. Default: no logs.</param>
-    /// <param name="external">Connects to external authorities, if the cluster has any. Default: this is not possible.</param>
+    /// <param name="time">The clock used for certificate validity periods.</param>
+    /// <param name="managers">The managers, whose addresses are given to new clients.</param>
+    /// <param name="read">
+    /// Reads the state for list calls. Must be linearizable if there are multiple managers. Defaults to the writer's committed state.
+    /// </param>
+    /// <param name="logger">An optional logger that records each client created or revoked.</param>
+    /// <param name="external">The client for external CAs, or null if they are not supported.</param>
     public ClientsService(
         StoreWriter writer,
         CertificateIssuer issuer,
@@ -89,8 +90,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         Cluster cluster = ClientRecords.GetCluster(_writer.Committed);
         DateTimeOffset now = _time.GetUtcNow();
 
-        // The id of a node is the hash of its request without the first word. If a client had the same id, its revocation would also block
-        // the node.
+        // Node IDs hash the CSR without this prefix. If a client shared a node's ID, revoking it would also block the node.
         byte[] source = [.. "client "u8, .. request.Csr.Span];
         string id = SwarmId.Format(SHA256.HashData(source).AsSpan(0, SwarmId.RandomBytes));
         ByteString certificate = await SignAsync(request, cluster, id, validity, now, context.CancellationToken);
@@ -186,7 +186,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
                 .IssueClientCertificate(request.Csr, id, unit, cluster.Id, validity, now);
         }
 
-        // The external authority decides how long the certificate is valid.
+        // The external CA chooses the validity period.
         var external = new ExternalCertificateRequest(request.Csr, new CertificateSubject(cluster.Id, unit, id), []);
         return await _external.SignAsync(cluster, FormerRoots.Read(_writer.Committed), external, now, cancellationToken);
     }
@@ -222,9 +222,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     }
 }
 
-/// <summary>
-/// Log messages of clients. Event ids and names are part of the public contract: you can add events, but do not change existing events.
-/// </summary>
+/// <summary>Client log messages. Event IDs and names are part of the public contract, so don't change existing events.</summary>
 internal static partial class ClientsLog
 {
     [LoggerMessage(

@@ -11,9 +11,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Server interceptor that removes the join tokens, the credentials for registries and private payloads from responses to clients that may
-/// only read. With a join token, such a client could add a manager. With the credentials, it could replace the images of services.
-/// Thread-safe.
+/// A server interceptor that redacts join tokens, registry credentials and private payloads from responses to read-only clients. A join
+/// token would let such a client add a manager, and credentials would let it replace service images. Thread-safe.
 /// </summary>
 internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
 {
@@ -39,7 +38,7 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
         return response;
     }
 
-    // The services create a new response for each call. Only the objects in it can belong to the store, so replace them with copies.
+    // The response is created per call and is safe to modify. The objects in it may belong to the store, so replace them with copies.
     private void Filter<T>(T response)
     {
         switch (response)

@@ -5,12 +5,12 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC services of a manager, with the rules for clients: <see cref="ClientCheck"/> and <see cref="ReadOnlyFilter"/>. A manager serves
-/// only such a list, so nobody can register a service without its rules.
+/// Wraps a manager's gRPC services with <see cref="ClientCheck"/> and <see cref="ReadOnlyFilter"/>. A manager serves only wrapped catalogs,
+/// so no service can bypass these interceptors.
 /// </summary>
 /// <remarks>
-/// A service has no rules only if <see cref="MethodRoles"/> shows that none of its methods needs them. Clients cannot call such a method, or
-/// everybody can call it without a certificate.
+/// A service is exempt only if <see cref="MethodRoles"/> shows that each of its methods is either closed to clients or open to anonymous
+/// callers.
 /// </remarks>
 internal static class SecuredServices
 {

@@ -10,24 +10,23 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Stores the cross certificates that nodes need after the root certificate has changed while they were off. These nodes trust only a
-/// former root, as do older clients. A cross certificate is a newer root, signed by an older root. It is stored as a resource of the
-/// cluster, until all nodes and clients trust the current root.
+/// Stores cross certificates (a newer root signed by an older one) for peers that trust only a previous root: older clients, and nodes that
+/// were offline during a rotation. They are kept in a cluster resource until all nodes and clients trust the current root.
 /// </summary>
 internal static class FormerRoots
 {
-    /// <summary>The kind of the resource, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, and the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.former-root";
 
-    // A node validates paths of up to 8 certificates. A node that missed more changes must join again.
+    // Nodes validate chains of up to 8 certificates. A node that has missed more rotations than this must rejoin.
     private const int MaxCertificates = 6;
     private const string Name = Kind + ".certificates";
 
-    /// <summary>Checks whether a node can need cross certificates.</summary>
+    /// <summary>Checks whether any cross certificates are stored.</summary>
     public static bool Exist(IStoreReader state) => state.GetByName<Resource>(Name) is not null;
 
     /// <summary>Reads the cross certificates.</summary>
-    /// <returns>The certificates in PEM, the newest first. Empty if all nodes trust the current root.</returns>
+    /// <returns>The PEM-encoded certificates, newest first, or an empty value if all nodes trust the current root.</returns>
     public static ByteString Read(IStoreReader state) =>
         ManagedKinds.ReadPayload<BytesValue>(state.GetByName<Resource>(Name))?.Value ?? ByteString.Empty;
 

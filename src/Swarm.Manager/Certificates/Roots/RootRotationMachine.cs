@@ -11,39 +11,38 @@ using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that leads a change of the root certificate to its end. It requests a new certificate from each node, a
-/// few nodes at a time. When all nodes that are available have one, the new root replaces the former root. Nodes that are not available
-/// delay this only for a short time. Everything is derived from the cluster state, so the next leader can continue after any write. Not
-/// thread-safe.
+/// The deterministic state machine that drives a root rotation to completion. It asks nodes to renew their certificates in batches, and
+/// switches to the new root once all available nodes have done so. Unavailable nodes delay this only briefly. Progress is derived from the
+/// cluster state, so a new leader can resume after any write. Not thread-safe.
 /// </summary>
 internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer issuer) : ILeaderMachine
 {
-    /// <summary>The maximum number of nodes that are asked at the same time, as in SwarmKit.</summary>
+    /// <summary>The maximum number of nodes asked to renew per batch, as in SwarmKit.</summary>
     public const int MaxRequests = 30;
 
-    /// <summary>The time between two groups of requests, as in SwarmKit.</summary>
+    /// <summary>The interval between batches, as in SwarmKit.</summary>
     public static readonly TimeSpan RequestInterval = TimeSpan.FromSeconds(3);
 
-    // A node reports its new certificate only with its next session. Until then, it must not be asked again.
+    // A node doesn't report its new certificate until its next session, so wait before asking it again.
     private static readonly TimeSpan RepeatDelay = TimeSpan.FromMinutes(1);
 
-    // The nodes that have no certificate of the new root yet.
+    // Nodes that don't have a certificate from the new root yet.
     private readonly SortedSet<string> _waiting = new(StringComparer.Ordinal);
 
-    // Node → the time since when it is not available. Starts again with each leader.
+    // When each node was first seen to be unavailable. Reset on a leader change.
     private readonly Dictionary<string, DateTimeOffset> _offline = new(StringComparer.Ordinal);
 
-    // Node → the time from which it can be asked again.
+    // When each node may be asked to renew again.
     private readonly Dictionary<string, DateTimeOffset> _repeat = new(StringComparer.Ordinal);
     private readonly HashSet<string> _managers = new(StringComparer.Ordinal);
 
-    // A check reads only the nodes that have changed, or whose timer has expired. The other two sets keep the results.
+    // Only nodes that changed or whose timer expired are rechecked. The results are cached in _requests and _delaying.
     private readonly SortedSet<string> _changed = new(StringComparer.Ordinal);
     private readonly TimerQueue<string> _timers = new();
     private readonly SortedSet<string> _requests = new(StringComparer.Ordinal);
     private readonly HashSet<string> _delaying = new(StringComparer.Ordinal);
 
-    // The nodes that did not trust the current root when all nodes were last read.
+    // Nodes that didn't trust the current root at the last full scan.
     private readonly Queue<string> _distrusting = new();
     private IStoreReader? _view;
     private ByteString _newRoot = ByteString.Empty;
@@ -57,7 +56,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
 
     public DateTimeOffset? NextTimer => _isWriting ? null : _due;
 
-    /// <summary>The reason why the new root certificate cannot be used. Empty if there is no such problem.</summary>
+    /// <summary>The reason the new root certificate is unusable, or an empty string if it is usable.</summary>
     public string Problem { get; private set; } = "";
 
     public MachineOutputs Outputs { get; } = new();
@@ -117,7 +116,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         }
     }
 
-    /// <summary>Processes the managers that can be reached. The change always waits for them, because other managers call them.</summary>
+    /// <summary>Updates the set of reachable managers. A rotation always waits for them, because other managers connect to them.</summary>
     public void OnManagers(IEnumerable<string> nodeIds, DateTimeOffset now)
     {
         _changed.UnionWith(_managers.Where(_waiting.Contains));
@@ -185,7 +184,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         }
         catch (SwarmException e)
         {
-            // A manager of another kind started this change.
+            // The rotation was started by a different manager implementation.
             Problem = e.Message;
             return;
         }
@@ -273,7 +272,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         }
         else if (_delaying.Count == 0)
         {
-            // All remaining nodes are requested to renew their certificates. They read this when they return.
+            // The remaining nodes are marked for renewal and will see that when they reconnect.
             Write(new RootRotationOutput.Finish(_newRoot, _waiting.Count));
         }
     }
@@ -351,14 +350,14 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     }
 }
 
-/// <summary>A write that <see cref="RootRotationMachine"/> requests. <see cref="RootRotationManager"/> executes it.</summary>
+/// <summary>A write requested by <see cref="RootRotationMachine"/> and executed by <see cref="RootRotationManager"/>.</summary>
 internal abstract record RootRotationOutput : MachineOutput
 {
-    /// <summary>Request new certificates from nodes.</summary>
+    /// <summary>Ask nodes to renew their certificates.</summary>
     public sealed record Request(IReadOnlyList<string> NodeIds) : RootRotationOutput;
 
-    /// <summary>Replace the root certificate of the cluster with the new one, and the join tokens.</summary>
-    /// <param name="NewRoot">The new root certificate. If the cluster has another one since then, the write does nothing.</param>
+    /// <summary>Switch the cluster to the new root certificate and regenerate the join tokens.</summary>
+    /// <param name="NewRoot">The new root certificate. The write is skipped if the cluster is no longer rotating to it.</param>
     /// <param name="Offline">The number of nodes that trust only the former root.</param>
     public sealed record Finish(ByteString NewRoot, int Offline) : RootRotationOutput;
 

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Leads changes of the root certificate to their end, while this manager is the leader. Thread-safe.</summary>
+/// <summary>Drives root rotations to completion while this manager is the leader. Thread-safe.</summary>
 internal sealed class RootRotationManager : IStartable
 {
     private readonly RootRotationMachine _machine;
@@ -17,13 +17,13 @@ internal sealed class RootRotationManager : IStartable
     private readonly LeaderMachineRunner _runner;
     private string _problem = "";
 
-    /// <summary>Creates the object. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="options">The options of the certificate service.</param>
-    /// <param name="issuer">Reads certificates, and creates the secrets of join tokens.</param>
+    /// <summary>Creates the rotation manager. Call <see cref="Start"/> to start it.</summary>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="options">The certificate service options.</param>
+    /// <param name="issuer">Reads certificates and generates join token secrets.</param>
     /// <param name="managers">The status of all managers.</param>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="logger">Receives errors.</param>
+    /// <param name="mailbox">The mailbox to run on.</param>
+    /// <param name="logger">The logger.</param>
     public RootRotationManager(
         StoreWriter writer,
         CaOptions options,
@@ -40,7 +40,7 @@ internal sealed class RootRotationManager : IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute) { AfterStep = LogProblem };
     }
 
-    /// <summary>Starts to process changes of the store and of the managers.</summary>
+    /// <summary>Starts processing store and manager status changes.</summary>
     public void Start()
     {
         _runner.Start();
@@ -94,7 +94,7 @@ internal sealed class RootRotationManager : IStartable
 
     private void Finish(RootRotationOutput.Finish finish)
     {
-        // Create the secrets before the transaction. The transaction can run twice and must then use the same secrets.
+        // Generate the secrets up front, because the transaction may run twice and must use the same values.
         byte[] worker = _issuer.CreateTokenSecret();
         byte[] manager = _issuer.CreateTokenSecret();
         _runner.Post(
@@ -117,8 +117,7 @@ internal sealed class RootRotationManager : IStartable
 }
 
 /// <summary>
-/// Log messages about root certificates and external authorities. Event ids and names are part of the public contract: you can add events,
-/// but do not change existing events.
+/// Log messages for root rotation and external CAs. Event IDs and names are part of the public contract, so don't change existing events.
 /// </summary>
 internal static partial class RootsLog
 {

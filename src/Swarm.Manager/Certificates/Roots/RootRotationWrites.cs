@@ -8,13 +8,10 @@ using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// The store transactions of a change of the root certificate. They have the same form as in SwarmKit. So a manager of another kind can
-/// continue the change.
-/// </summary>
+/// <summary>Store transactions for root rotation. They match SwarmKit's format, so either implementation can continue a rotation.</summary>
 internal static class RootRotationWrites
 {
-    /// <summary>Requests new certificates from nodes. Nodes that already renew their certificate do not change.</summary>
+    /// <summary>Asks nodes to renew their certificates, skipping those that are already renewing.</summary>
     public static void Request(IStoreTransaction tx, IEnumerable<string> nodeIds)
     {
         foreach (string id in nodeIds)
@@ -29,12 +26,10 @@ internal static class RootRotationWrites
         }
     }
 
-    /// <summary>
-    /// Replaces the root certificate with the new one. The join tokens contain the digest of the root certificate, so they change, too.
-    /// </summary>
-    /// <param name="finish">The new root. If the cluster has another new root since then, nothing changes.</param>
-    /// <param name="workerSecret">The secret of the new join token for workers.</param>
-    /// <param name="managerSecret">The secret of the new join token for managers.</param>
+    /// <summary>Switches to the new root certificate and regenerates the join tokens, which contain the root's digest.</summary>
+    /// <param name="finish">The new root. Nothing changes if the cluster is no longer rotating to it.</param>
+    /// <param name="workerSecret">The secret for the new worker join token.</param>
+    /// <param name="managerSecret">The secret for the new manager join token.</param>
     public static void Finish(IStoreTransaction tx, RootRotationOutput.Finish finish, byte[] workerSecret, byte[] managerSecret)
     {
         if (
@@ -63,7 +58,7 @@ internal static class RootRotationWrites
             )
         );
 
-        // Nodes receive the new root with their next session. Until then, they need the cross certificate, too.
+        // Nodes need the cross certificate until their next session delivers the new root.
         FormerRoots.Add(tx, rotation.CrossSignedCaCert);
     }
 }

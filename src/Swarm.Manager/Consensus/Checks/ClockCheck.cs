@@ -9,8 +9,8 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The I/O adapter of <see cref="MajorityClock"/>. It reads the clocks of the other managers each minute, and before a term for which it
-/// knows too few. Two managers have no majority of clocks, so each keeps its own. Thread-safe.
+/// The I/O adapter for <see cref="MajorityClock"/>. Samples the other managers' clocks every minute, and before taking leadership if it has
+/// too few samples. With only two managers there is no majority, so each uses its local clock. Thread-safe.
 /// </summary>
 internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, Mailbox mailbox, ILogger logger) : IAsyncDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
 
     public MajorityClock Time { get; } = new(own);
 
-    /// <summary>Gets how the clock of this machine is wrong. Empty if it agrees with the others.</summary>
+    /// <summary>Gets a description of this machine's clock skew, or an empty string if it agrees with the other managers.</summary>
     public string Problem
     {
         get
@@ -94,7 +94,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
             await call;
         }
 
-        // One reading alone can be from the wrong clock, so all of them take effect together.
+        // Apply the readings together, because any single one could come from the faulty clock.
         RaftMember[] others = Others;
         foreach (ulong former in _readings.Keys.Except(others.Select(static m => m.RaftId)).ToArray())
         {
@@ -139,7 +139,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
         }
         catch (Exception e) when (e is RpcException or SwarmException)
         {
-            // The last reading of this clock still counts.
+            // Keep using the previous reading.
         }
     }
 }

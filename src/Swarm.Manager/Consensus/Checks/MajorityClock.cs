@@ -2,13 +2,13 @@
 namespace Swarm.Manager;
 
 /// <summary>
-/// The median of the clocks of the managers. It is the own clock while that is near the median. Of two middle clocks, the earlier one counts,
-/// because acting late does less harm than acting early or forgetting an id. It has no timers. Thread-safe.
+/// The median of the managers' clocks, or the local clock while that is close to the median. With an even count, the earlier middle clock
+/// wins, because acting late is safer than acting early or forgetting an ID too soon. Does not affect timers. Thread-safe.
 /// </summary>
-/// <param name="own">The clock of this machine. Its monotonic counter continues the readings of the other clocks.</param>
+/// <param name="own">The local clock. Its monotonic counter is used to extrapolate the other clocks' readings.</param>
 internal sealed class MajorityClock(TimeProvider own) : TimeProvider
 {
-    // More than the error of a reading, and less than a step of the clock for the store.
+    // Larger than the measurement error, but smaller than what the store treats as a clock jump.
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(4);
 
     private readonly long _start = own.GetTimestamp();
@@ -16,12 +16,12 @@ internal sealed class MajorityClock(TimeProvider own) : TimeProvider
 
     public override long TimestampFrequency => own.TimestampFrequency;
 
-    /// <summary>Gets how far the own clock is ahead of this one. Negative if it is behind.</summary>
+    /// <summary>Gets how far the local clock is ahead of this one, or a negative value if it is behind.</summary>
     public TimeSpan OwnError => own.GetUtcNow() - GetUtcNow();
 
     public override long GetTimestamp() => own.GetTimestamp();
 
-    /// <summary>Converts the time that another clock shows now to a reading, which stays valid.</summary>
+    /// <summary>Converts another clock's current time to a reading that stays valid as time passes.</summary>
     public DateTimeOffset Read(DateTimeOffset other) => other - own.GetElapsedTime(_start);
 
     /// <summary>Replaces the readings of the other clocks.</summary>

@@ -12,13 +12,15 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Checks each minute that this manager follows the log, and every ten minutes that it has the same state as the other managers. It is
-/// similar to the corruption check of etcd. A single manager checks nothing. Thread-safe.
+/// Checks every minute that this manager is applying the log, and every ten minutes that its state matches the other managers', much like
+/// etcd's corruption check. Does nothing if there is only one manager. Thread-safe.
 /// </summary>
 /// <param name="consensus">The Raft node and its members.</param>
-/// <param name="findState">Waits until the store has applied an entry. Returns the state after it, or null if that is no longer known.</param>
-/// <param name="mailbox">Runs the work. Also provides the clock.</param>
-/// <param name="logger">Receives each new problem.</param>
+/// <param name="findState">
+/// Waits for the store to apply an entry and returns the resulting state, or null if it is no longer available.
+/// </param>
+/// <param name="mailbox">The mailbox to run on, which also provides the clock.</param>
+/// <param name="logger">Logs each new problem.</param>
 internal sealed class StateCheck(
     ManagerConsensus consensus,
     StoreWriter writer,
@@ -40,7 +42,7 @@ internal sealed class StateCheck(
     private volatile Standstill? _standstill;
     private volatile string _difference = "";
 
-    /// <summary>Gets why the state of this manager cannot be trusted, and what to do. Empty if nothing is wrong.</summary>
+    /// <summary>Gets why this manager's state can't be trusted and how to fix it, or an empty string if healthy.</summary>
     public string Problem => _standstill is { } standstill && writer.Committed.Index == standstill.Index ? standstill.Problem : _difference;
 
     public void Start()
@@ -108,7 +110,7 @@ internal sealed class StateCheck(
         }
     }
 
-    // One read can fail in an election, and a manager that catches up is only slow.
+    // Require two failures at the same index. One read can fail during an election, and a manager that is catching up is merely slow.
     private void OnReadFailed()
     {
         ulong index = writer.Committed.Index;
@@ -126,7 +128,7 @@ internal sealed class StateCheck(
 
     private async Task CompareAsync(StoreView state)
     {
-        // The others keep this state only for a short time, so they are called first.
+        // Call the other managers first, because they retain this state only briefly.
         RaftMember[] others = [.. consensus.Members.All.Where(m => m.RaftId != consensus.RaftId)];
         Task<ByteString?>[] calls = [.. others.Select(member => GetHashAsync(member, state.Index))];
         ByteString own = StateHash.Of(state);
@@ -145,7 +147,7 @@ internal sealed class StateCheck(
             }
         }
 
-        // The leader can be the one that is wrong, so the majority decides (etcd#14828). If there is none, both sides report it.
+        // The leader may be the corrupt one, so the majority decides (etcd#14828). In a tie, both sides report the mismatch.
         if (different.Count > equal)
         {
             ReportDifference(state.Index, different);
@@ -188,7 +190,7 @@ internal sealed class StateCheck(
         }
         catch (Exception e) when (e is RpcException or SwarmException)
         {
-            // Unknown is not equal. Without any response, the next check compares again.
+            // An unknown hash doesn't count as a match. If no manager responds, the next check tries again.
             return null;
         }
     }

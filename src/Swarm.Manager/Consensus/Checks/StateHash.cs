@@ -10,10 +10,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Computes the hash with which managers compare their states. Pure.</summary>
+/// <summary>Computes the hash that managers use to compare their state. Has no side effects.</summary>
 /// <remarks>
-/// It contains no other fields, because equal objects can have different bytes: a snapshot of SwarmKit orders maps by chance, and adds empty
-/// fields. But each change of an object changes its version.
+/// Only IDs, versions and payloads are hashed, because equal objects can serialize differently: SwarmKit snapshots order maps randomly and
+/// add empty fields. Any update to an object still changes its version.
 /// </remarks>
 internal static class StateHash
 {

@@ -6,7 +6,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The open log of one manager, with its initial state and keys. Dispose it after the Raft node that writes to it.</summary>
+/// <summary>A manager's open log, with its initial state and keys. Dispose it after the Raft node that writes to it.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ManagerDisk : IDisposable
 {
@@ -31,31 +31,31 @@ public sealed class ManagerDisk : IDisposable
 
     internal RaftDisk Log { get; }
 
-    /// <summary>The cluster id and the Raft id that the log belongs to.</summary>
+    /// <summary>The cluster ID and Raft ID that the log belongs to.</summary>
     public LogIdentity Identity { get; }
 
-    /// <summary>The content of the log at the start. It has no entries after a <see cref="ManagerConsensus"/> has taken them.</summary>
+    /// <summary>The log's contents at startup. The entries are cleared once a <see cref="ManagerConsensus"/> has taken them.</summary>
     public RaftInitialState Initial { get; private set; }
 
-    /// <summary>One line for each damaged or incomplete part of the log that was removed at the start.</summary>
+    /// <summary>Describes each corrupt or incomplete part of the log that was discarded at startup.</summary>
     internal IReadOnlyList<string> Losses { get; set; } = [];
 
-    /// <summary>The backup file to keep current while this is the only manager. Null if the directory keeps none.</summary>
+    /// <summary>The backup file to keep current while this is the only manager, or null if the directory has none.</summary>
     internal StandaloneSnapshot? Backup { get; init; }
 
-    /// <summary>The damage and the place of the old files, if this start has begun a repair. Otherwise empty.</summary>
+    /// <summary>Describes the corruption and where the old files were moved if a repair began at startup; otherwise, empty.</summary>
     internal string RepairReason { get; set; } = "";
 
-    /// <summary>The encryption keys of the log.</summary>
+    /// <summary>The log's encryption keys.</summary>
     internal ManagerKeys Keys { get; }
 
     /// <summary>The members that are known before the log is applied.</summary>
     internal RaftMemberTable Members { get; }
 
-    /// <summary>The nodes that were managers until this start made its manager the only one.</summary>
+    /// <summary>The former managers that were dropped when this one was forced to become the only manager at startup.</summary>
     internal IReadOnlyList<string> LostManagers { get; init; } = [];
 
-    /// <summary>Gets <see cref="Initial"/>, and forgets its entries. They can be as large as the state.</summary>
+    /// <summary>Returns <see cref="Initial"/> and releases its entries, which can be as large as the entire state.</summary>
     internal RaftInitialState TakeInitial()
     {
         RaftInitialState initial = Initial;
@@ -63,7 +63,7 @@ public sealed class ManagerDisk : IDisposable
         return initial;
     }
 
-    /// <summary>Saves the members for the next start.</summary>
+    /// <summary>Persists the member list for the next startup.</summary>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
     internal void SaveMembers() => _file.Save(Members);
 

@@ -9,26 +9,31 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Manager;
 
-/// <content>Damaged files, and logs that must not be deleted. Both are moved to <c>old-logs</c>, with the layout of a state directory.</content>
+/// <content>
+/// Handles corrupt files and logs that must be preserved. Both are moved to <c>old-logs</c>, keeping the state directory layout.
+/// </content>
 public sealed partial class ManagerStateDirectory
 {
-    // A file with a problem that the files of the log do not show. It starts with one of these prefixes.
+    // A marker file for problems that can't be detected from the log files. Its content starts with one of the prefixes below.
     private const string ProblemName = "raft-problem";
     private const string Lost = "lost: ";
     private const string Contradicted = "contradicted: ";
     private const string Recovering = "recovering: ";
     private const int MaxProblemBytes = 4096;
 
-    // The content of this file, while the disk is too full for it.
+    // The marker's content, held in memory if the disk is too full to write it.
     private string? _unsavedProblem;
 
     private string KeysPath => System.IO.Path.Combine(Path, ManagerKeys.FileName);
 
     private string ProblemPath => System.IO.Path.Combine(Path, ProblemName);
 
-    /// <summary>Stores that the leader has shown the log to be wrong. The next start repairs lost entries. Any other such log is never deleted.</summary>
-    /// <param name="problem">The reason why the Raft node has stopped.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Records that the log is inconsistent with the leader's. Lost entries are repaired at the next startup; for any other conflict, the
+    /// log is preserved.
+    /// </summary>
+    /// <param name="problem">The exception that stopped the Raft node.</param>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void SaveProblem(RaftStateException problem)
     {
@@ -44,16 +49,16 @@ public sealed partial class ManagerStateDirectory
         }
     }
 
-    /// <summary>Gets how the log has contradicted a leader. Null if it has not.</summary>
+    /// <summary>Describes how the log conflicted with a leader's, or returns null if it never did.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string? FindContradiction() => TranslateErrors(() => FindProblem(Contradicted));
 
-    /// <summary>Gets the Raft id of a node from the list of members. 0 if the list does not have it, or has no other member.</summary>
-    /// <param name="nodeId">The id of this node.</param>
+    /// <summary>Gets a node's Raft ID from the member list, or 0 if the node is not listed or is the only member.</summary>
+    /// <param name="nodeId">This node's ID.</param>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ulong FindRaftIdAmongOthers(string nodeId) =>
         TranslateErrors(() =>
@@ -64,15 +69,15 @@ public sealed partial class ManagerStateDirectory
         });
 
     /// <summary>
-    /// Opens the existing log, as <see cref="OpenLog"/> does. If it is damaged or missing and there are other managers, the manager gets an
-    /// empty log with <see cref="HardState.Repair"/>.
+    /// Opens the existing log, like <see cref="OpenLog"/>. If it is corrupt or missing and there are other managers, replaces it with an
+    /// empty log marked with <see cref="HardState.Repair"/>.
     /// </summary>
-    /// <param name="keys">The keys of the manager.</param>
-    /// <param name="clusterId">The id of the cluster.</param>
-    /// <param name="nodeId">The id of this node.</param>
-    /// <returns>The log. Null if there is none, and no other manager is known.</returns>
-    /// <exception cref="SwarmException">As for <see cref="OpenLog"/>.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <param name="keys">The manager's keys.</param>
+    /// <param name="clusterId">The cluster ID.</param>
+    /// <param name="nodeId">This node's ID.</param>
+    /// <returns>The log, or null if there is none and no other manager is known.</returns>
+    /// <exception cref="SwarmException">See <see cref="OpenLog"/>.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerDisk? OpenOrRepairLog(ManagerKeys keys, string clusterId, string nodeId)
     {
@@ -119,9 +124,9 @@ public sealed partial class ManagerStateDirectory
         });
     }
 
-    /// <summary>Gets whether there is a log whose keys are damaged or missing.</summary>
+    /// <summary>Gets whether a log exists but its keys are corrupt or missing.</summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasLostKeys() =>
         TranslateErrors(() =>
@@ -141,9 +146,11 @@ public sealed partial class ManagerStateDirectory
             }
         });
 
-    /// <summary>Replaces damaged or missing keys by new ones. <see cref="OpenOrRepairLog"/> then repairs the log that they cannot read.</summary>
+    /// <summary>
+    /// Replaces corrupt or missing keys. The new keys can't decrypt the existing log, so <see cref="OpenOrRepairLog"/> then repairs it.
+    /// </summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void ReplaceKeys() =>
         TranslateErrors(() =>
@@ -155,10 +162,10 @@ public sealed partial class ManagerStateDirectory
         });
 
     /// <summary>Moves the closed log to <c>old-logs</c>, with a copy of its keys. Call <see cref="Remove"/> next.</summary>
-    /// <param name="reason">Why the log is not deleted. It is stored beside the files.</param>
-    /// <returns>The directory with the files. Null if there was no log.</returns>
+    /// <param name="reason">Why the log is being kept. Saved alongside the files.</param>
+    /// <returns>The directory containing the files, or null if there was no log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string? KeepLog(string reason) =>
         TranslateErrors(() =>
@@ -186,7 +193,7 @@ public sealed partial class ManagerStateDirectory
             RaftDisk.Inspect(CreateLogOptions(keys, acceptsLostEnd: true));
             CopyKeysAndMembers().CopyLog(LogPath, Describe(e));
 
-            // From now on the log looks intact. After a crash, it must not vote in its old group.
+            // The log will look intact after this. Record the loss first, so that the manager can't vote in its old group after a crash.
             SaveProblem(Lost + Describe(e));
             return OpenExisting(keys, acceptsLostEnd: true);
         }

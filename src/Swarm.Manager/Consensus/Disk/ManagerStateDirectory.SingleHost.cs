@@ -16,8 +16,8 @@ public sealed partial class ManagerStateDirectory
 {
     private const string BackupName = "state-backup";
 
-    /// <summary>Gets whether the manager keeps a consistent backup in this directory while it is the only one. Default: false.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether to keep a consistent backup in this directory while this is the only manager. The default is false.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool KeepsBackup { get; init; }
 
@@ -27,12 +27,12 @@ public sealed partial class ManagerStateDirectory
     /// Opens the log of a cluster's only manager. If the log is unusable and the operator consents, rebuilds it from the backup or from
     /// the intact part of the log, whichever is newer.
     /// </summary>
-    /// <param name="keys">The keys of the manager.</param>
-    /// <param name="clusterId">The id of the cluster.</param>
+    /// <param name="keys">The manager's keys.</param>
+    /// <param name="clusterId">The cluster ID.</param>
     /// <param name="acceptedPoint">The recovery point that the operator has accepted, or null.</param>
-    /// <returns>The log. Null if the directory keeps no backup, or if this manager is not known to be the only one.</returns>
-    /// <exception cref="SwarmException">As for <see cref="OpenLog"/>. The message names the recovery point, if there is one.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <returns>The log, or null if the directory keeps no backup or this manager is not known to be the only one.</returns>
+    /// <exception cref="SwarmException">See <see cref="OpenLog"/>. The message names the recovery point, if there is one.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerDisk? OpenOrRecoverAlone(ManagerKeys keys, string clusterId, string? acceptedPoint)
     {

@@ -13,9 +13,9 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The state of one manager on disk. <c>raft/</c> contains the log and the snapshots, <c>manager-keys</c> their encryption keys,
-/// <c>raft-members</c> the addresses of the other managers, and <c>old-logs/</c> the logs that the manager could not use or delete.
-/// Not thread-safe. Only one manager at a time can use the directory.
+/// A manager's on-disk state: the log and snapshots (<c>raft/</c>), their encryption keys (<c>manager-keys</c>), the other managers'
+/// addresses (<c>raft-members</c>), and unusable logs that were set aside (<c>old-logs/</c>). Not thread-safe. Only one manager can use the
+/// directory at a time.
 /// </summary>
 public sealed partial class ManagerStateDirectory
 {
@@ -26,10 +26,10 @@ public sealed partial class ManagerStateDirectory
     private readonly IRandomBytes? _random;
     private readonly MembersFile _members;
 
-    /// <summary>Creates an object for a directory. Does not read or create files yet.</summary>
-    /// <param name="path">The state directory of the node.</param>
-    /// <param name="files">The file system. Default: the file system of this machine.</param>
-    /// <param name="random">Creates keys. Default: the random number generator of the operating system.</param>
+    /// <summary>Initializes an instance for a directory without reading or creating any files.</summary>
+    /// <param name="path">The node's state directory.</param>
+    /// <param name="files">The file system, or null for the local file system.</param>
+    /// <param name="random">The source of randomness for keys, or null for the operating system's generator.</param>
     public ManagerStateDirectory(string path, IBlockFileSystem? files = null, IRandomBytes? random = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -43,35 +43,34 @@ public sealed partial class ManagerStateDirectory
     /// <summary>The state directory.</summary>
     public string Path { get; }
 
-    /// <summary>The directory of the log, inside the state directory.</summary>
+    /// <summary>The log directory, inside the state directory.</summary>
     internal string LogPath { get; }
 
-    /// <summary>Creates the settings of the log from its directory. Default: <see cref="RaftDiskOptions.Embedded"/>.</summary>
+    /// <summary>Creates the log options for a given log directory. The default is <see cref="RaftDiskOptions.Embedded"/>.</summary>
     public Func<string, RaftDiskOptions> LogOptions { get; init; } = RaftDiskOptions.Embedded;
 
     /// <summary>
-    /// True if the directory contains the keys of a manager. Then open the keys before the node's certificate, because the private key may
-    /// be encrypted with them. False if the manager has not completed its join, because then the private key is not encrypted yet.
+    /// Gets whether the directory contains manager keys. If so, open them before loading the node's certificate, because they may encrypt
+    /// its private key. This is false during an unfinished join, when the private key is not yet encrypted.
     /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasKeys => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) && !_files.Exists(JoiningPath);
 
-    /// <summary>True if the directory contains files of a manager, or of a manager that has not completed its join.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets whether the directory contains any manager state, including an unfinished join.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool HasState => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) || _files.Exists(JoiningPath);
 
     private string JoiningPath => System.IO.Path.Combine(Path, JoiningName);
 
     /// <summary>
-    /// Saves the leader's response to a join request. Call this before the manager creates its keys. <see cref="CreateJoined"/> deletes the
-    /// response. If the manager stops in between, it continues with the saved response after the restart. It cannot always ask the leader
-    /// again: the cluster may have no majority without this manager.
+    /// Saves the leader's join response until <see cref="CreateJoined"/> deletes it. Call this before creating the keys. A manager that
+    /// restarts in between resumes from the saved response, since the cluster may have no quorum without it and be unable to answer again.
     /// </summary>
-    /// <param name="joined">The response of the leader.</param>
+    /// <param name="joined">The leader's join response.</param>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void SaveJoinResponse(JoinResponse joined)
     {
@@ -85,11 +84,13 @@ public sealed partial class ManagerStateDirectory
         });
     }
 
-    /// <summary>Loads the saved response to a join request that was not completed.</summary>
-    /// <returns>The response. Null if there is none.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
-    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Loads the saved response from an unfinished join.</summary>
+    /// <returns>The response, or null if there is none.</returns>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed. <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is
+    /// corrupt.
+    /// </exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public JoinResponse? LoadJoinResponse() =>
         TranslateErrors(() =>
@@ -104,7 +105,7 @@ public sealed partial class ManagerStateDirectory
             int read = file.ReadAt(0, bytes);
             try
             {
-                // An empty response means that the removal of the state was interrupted.
+                // An empty file means that Remove was interrupted.
                 var joined = JoinResponse.Parser.ParseFrom(bytes, 0, read);
                 return joined.RaftId == 0 ? null : joined;
             }
@@ -118,21 +119,25 @@ public sealed partial class ManagerStateDirectory
             }
         });
 
-    /// <summary>Opens the keys of the manager. Creates them if they do not exist.</summary>
-    /// <param name="unlockKey">The unlock key of the cluster. Null if no key was given.</param>
+    /// <summary>Opens the manager's keys, creating them if necessary.</summary>
+    /// <param name="unlockKey">The cluster's unlock key, or null if none was provided.</param>
     /// <returns>The keys. Dispose them after the log.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the manager is locked and the unlock key is
-    /// missing or wrong, or the file is damaged. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the manager is locked and the unlock key is missing or wrong, or the file is
+    /// corrupt. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
+    /// </exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerKeys OpenKeys(UnlockKey? unlockKey) => TranslateErrors(() => ManagerKeys.Open(Path, unlockKey, _files, _random));
 
-    /// <summary>Opens the existing log of a manager.</summary>
-    /// <param name="keys">The keys of the manager.</param>
-    /// <returns>The log. Null if there is no log, or if nothing was ever written to it.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, or the keys cannot decrypt it.
-    /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Opens the manager's existing log.</summary>
+    /// <param name="keys">The manager's keys.</param>
+    /// <returns>The log, or null if it does not exist or has never been written to.</returns>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the log is corrupt, or the keys cannot decrypt it.
+    /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
+    /// </exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerDisk? OpenLog(ManagerKeys keys)
     {
@@ -140,12 +145,14 @@ public sealed partial class ManagerStateDirectory
         return TranslateErrors(() => OpenExisting(keys, acceptsLostEnd: false));
     }
 
-    /// <summary>Reads the store from the log of a stopped manager. Changes no files.</summary>
-    /// <param name="keys">The keys of the manager.</param>
+    /// <summary>Reads the store from a stopped manager's log without modifying any files.</summary>
+    /// <param name="keys">The manager's keys.</param>
     /// <returns>The store, with all changes that this manager knows to be committed.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, or the keys cannot decrypt it.
-    /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the log is corrupt, or the keys cannot decrypt it.
+    /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
+    /// </exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public StoreView ReadStore(ManagerKeys keys)
     {
@@ -160,17 +167,19 @@ public sealed partial class ManagerStateDirectory
     }
 
     /// <summary>
-    /// Opens an existing log and makes its manager the only member of the Raft group. Use this after the permanent loss of a majority. The
-    /// manager keeps all entries of its log, including entries that were not committed yet. After a crash, <see cref="OpenLog"/> opens either
-    /// the old or the new group. The other managers must never start again with their old state. Each call removes all other members again.
-    /// If only the last entries of the log are damaged or missing, the manager continues without them. It keeps a copy in <c>old-logs</c>.
+    /// Opens an existing log and makes this manager the only member of the Raft group, to recover from a permanent loss of quorum. All
+    /// entries are kept, even uncommitted ones. If only the tail of the log is corrupt or missing, it is dropped and a copy of the log is
+    /// saved in <c>old-logs</c>. After a crash, <see cref="OpenLog"/> opens either the old group or the new one. Every call removes all
+    /// other members, which must never be restarted with their old state.
     /// </summary>
-    /// <param name="keys">The keys of the manager.</param>
+    /// <param name="keys">The manager's keys.</param>
     /// <param name="address">The address at which other nodes will reach this manager, as HOST:PORT.</param>
-    /// <returns>The log. Null if there is no log, or if nothing was ever written to it.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, the keys cannot decrypt it, or
-    /// the manager is not a member after the last entry. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <returns>The log, or null if it does not exist or has never been written to.</returns>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the log is corrupt, the keys cannot decrypt it, or the manager is not a member as
+    /// of the last entry. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
+    /// </exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerDisk? ForceNewCluster(ManagerKeys keys, string address)
     {
@@ -188,13 +197,13 @@ public sealed partial class ManagerStateDirectory
         }
     }
 
-    /// <summary>Creates the log of a new cluster with one member.</summary>
-    /// <param name="keys">The keys of the manager.</param>
-    /// <param name="clusterId">The id of the cluster.</param>
-    /// <param name="first">The member. Its Raft id must not be 0.</param>
+    /// <summary>Creates the log for a new single-member cluster.</summary>
+    /// <param name="keys">The manager's keys.</param>
+    /// <param name="clusterId">The cluster ID.</param>
+    /// <param name="first">The first member, which must have a nonzero Raft ID.</param>
     /// <returns>The log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerDisk CreateCluster(ManagerKeys keys, string clusterId, RaftMember first)
     {
@@ -214,12 +223,12 @@ public sealed partial class ManagerStateDirectory
     }
 
     /// <summary>Creates an empty log for a manager that joined an existing cluster.</summary>
-    /// <param name="keys">The keys of the manager.</param>
-    /// <param name="clusterId">The id of the cluster.</param>
-    /// <param name="joined">The response of the leader.</param>
+    /// <param name="keys">The manager's keys.</param>
+    /// <param name="clusterId">The cluster ID.</param>
+    /// <param name="joined">The leader's join response.</param>
     /// <returns>The log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ManagerDisk CreateJoined(ManagerKeys keys, string clusterId, JoinResponse joined)
     {
@@ -238,11 +247,11 @@ public sealed partial class ManagerStateDirectory
     }
 
     /// <summary>
-    /// Removes the log and the keys. Call this after a manager was demoted or removed. The log must be closed. If the removal is
-    /// interrupted, the remaining files do not count as a manager, and the node can join again.
+    /// Deletes the log and keys after a manager is demoted or removed. The log must be closed. If this is interrupted, the leftover files
+    /// are ignored and the node can still rejoin.
     /// </summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Remove() =>
         TranslateErrors(() =>
@@ -279,7 +288,7 @@ public sealed partial class ManagerStateDirectory
         }
     }
 
-    // The deletion must be durable before the Raft node starts. Otherwise the next start would treat this manager as new.
+    // The deletion must be durable before the Raft node starts, or the manager would be treated as new after a restart.
     private void DeleteJoinResponse()
     {
         if (_files.Exists(JoiningPath))
@@ -331,8 +340,7 @@ public sealed partial class ManagerStateDirectory
         found.Log.Write(state.Entries.Span[^(int)(state.HardState.Commit - last)..], state.HardState);
         found.Log.Sync();
 
-        // The log already contains this change, but it is applied later. Remove the other members now, so that the manager does not wait
-        // for them.
+        // The change is in the log but not applied yet. Remove the other members now so that the manager doesn't wait for them.
         RaftMember[] lost = [.. found.Members.All.Concat(members.All).Where(m => m.RaftId != self)];
         found.Members.Reset([own], lost.Select(static m => m.RaftId).Union(members.RemovedIds));
         found.SaveMembers();
@@ -345,7 +353,7 @@ public sealed partial class ManagerStateDirectory
         };
     }
 
-    // Reads the members from the snapshot and all entries. The members file can be older, or missing.
+    // Rebuilds the membership from the snapshot and log, because the members file may be stale or missing.
     private static RaftMemberTable ReadMembers(ManagerDisk disk)
     {
         var members = new RaftMemberTable();
@@ -415,7 +423,7 @@ public sealed partial class ManagerStateDirectory
         };
     }
 
-    // Removes the files of an earlier manager, or of a start that failed.
+    // Removes files left by an earlier manager or a failed startup.
     private void RemoveLog()
     {
         BackupSnapshot.Delete();

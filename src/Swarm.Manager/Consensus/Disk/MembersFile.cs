@@ -9,8 +9,8 @@ using Swarm.Raft.Storage;
 namespace Swarm.Manager;
 
 /// <summary>
-/// A text file with the addresses and the software of all members. A manager needs this data before it has applied its log. For example,
-/// the tick interval depends on the software of the members, even if a member is not running. Each save replaces the whole file.
+/// A text file listing each member's address and implementation, which a manager needs before it has replayed its log. For example, the
+/// tick interval depends on the implementations of all members, even those that are down. Each save replaces the whole file.
 /// </summary>
 internal sealed class MembersFile(string path, IBlockFileSystem files)
 {
@@ -45,7 +45,7 @@ internal sealed class MembersFile(string path, IBlockFileSystem files)
         ManagerKeys.Replace(files, path, Encoding.UTF8.GetBytes($"{GetChecksumLine(text.ToString())}\n{text}"));
     }
 
-    /// <summary>Loads the file into the table. Does nothing if the file is missing or damaged, because the log has the members, too.</summary>
+    /// <summary>Loads the file into the table. A missing or corrupt file is ignored, because the log also records the members.</summary>
     public void LoadInto(RaftMemberTable members)
     {
         if (!Exists)

@@ -6,16 +6,17 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Reads the store from a log without a running manager, for tools and for the start of a manager.</summary>
+/// <summary>Rebuilds the store from a log without a running manager. Used by tools and during manager startup.</summary>
 public static class StoreReplay
 {
     /// <summary>Applies all entries that are known to be committed.</summary>
-    /// <param name="state">The content of the log.</param>
-    /// <param name="snapshot">The content of the latest snapshot. Null if there is none.</param>
+    /// <param name="state">The log contents.</param>
+    /// <param name="snapshot">The latest snapshot, or null if there is none.</param>
     /// <param name="rejected">Called for each entry that was ignored, with its index and the reason.</param>
     /// <exception cref="InvalidDataException">The snapshot is incomplete, or it was not written by a manager.</exception>
-    /// <exception cref="Swarm.Core.SwarmException"><see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a rule of
-    /// the store.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">
+    /// <see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a store invariant.
+    /// </exception>
     public static StoreView Run(RaftInitialState state, Stream? snapshot, Action<ulong, string>? rejected = null)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -46,13 +47,13 @@ public static class StoreReplay
     }
 
     /// <summary>Reads a store request from a log entry.</summary>
-    /// <param name="request">The request. Empty if the entry is invalid.</param>
-    /// <param name="problem">The reason why the entry is invalid. Empty if it is valid.</param>
+    /// <param name="request">The parsed request, or an empty request if the entry is invalid.</param>
+    /// <param name="problem">Why the entry is invalid, or an empty string if it is valid.</param>
     /// <returns>True if the entry is valid.</returns>
     public static bool TryRead(in LogEntry entry, out InternalRaftRequest request, out string problem) =>
         TryRead(entry, null, out request, out problem);
 
-    // The caller of the public method may modify the objects, so they share nothing there.
+    // The public overload passes no reader. Its callers may modify the objects, so they must not share data.
     private static bool TryRead(in LogEntry entry, EntryReader? reader, out InternalRaftRequest request, out string problem)
     {
         try

@@ -5,8 +5,8 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>Reads the content of a log entry. The result is equal to the result of the protobuf parser.</summary>
-/// <remarks>Tasks share their equal parts, also with tasks of earlier entries. Do not modify them. Not thread-safe.</remarks>
+/// <summary>Deserializes log entries, producing the same result as the protobuf parser.</summary>
+/// <remarks>The returned tasks share identical parts, even across entries, and must not be modified. Not thread-safe.</remarks>
 internal sealed class EntryReader
 {
     private readonly TaskDecoder _tasks = new();
@@ -14,7 +14,7 @@ internal sealed class EntryReader
     private string _payloadType = "";
 
     /// <summary>Reads an entry.</summary>
-    /// <exception cref="InvalidProtocolBufferException">The entry has an invalid format.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The entry is malformed.</exception>
     public InternalRaftRequest Read(ReadOnlySpan<byte> entry)
     {
         var request = new InternalRaftRequest();
@@ -59,7 +59,7 @@ internal sealed class EntryReader
         return parsed;
     }
 
-    // Otherwise each request of a queue would have its own copies of these texts.
+    // Deduplicate these strings, or every queued item would hold separate copies.
     private void ShareTexts(Resource resource)
     {
         if (resource.Kind != _resourceKind || resource.Payload.TypeUrl != _payloadType)
@@ -77,39 +77,39 @@ internal sealed class EntryReader
     }
 }
 
-/// <summary>Finds the fields of a protobuf message in memory, without reading their values.</summary>
+/// <summary>Enumerates the fields of an in-memory protobuf message without parsing their contents.</summary>
 internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
 {
     private readonly ReadOnlySpan<byte> _message = message;
     private WireFormat.WireType _type;
     private int _content;
 
-    /// <summary>The number of the current field.</summary>
+    /// <summary>The current field number.</summary>
     public int Number { get; private set; }
 
-    /// <summary>Whether the current field has a content. Otherwise it is a number.</summary>
+    /// <summary>Whether the current field is length-delimited rather than a varint.</summary>
     public readonly bool HasContent => _type == WireFormat.WireType.LengthDelimited;
 
-    /// <summary>The position of the current field.</summary>
+    /// <summary>The offset of the current field.</summary>
     public int Start { get; private set; }
 
-    /// <summary>The position after the current field.</summary>
+    /// <summary>The offset just past the current field.</summary>
     public int End { get; private set; }
 
-    /// <summary>The value, if the current field is a number.</summary>
+    /// <summary>The value, if the current field is a varint.</summary>
     public ulong Value { get; private set; }
 
-    /// <summary>The content, if the current field is a message or a text.</summary>
+    /// <summary>The payload, if the current field is a message or string.</summary>
     public readonly ReadOnlySpan<byte> Content => _message[_content..End];
 
-    /// <summary>Whether all fields were found. False if the rest of the message is invalid.</summary>
+    /// <summary>Whether the whole message has been consumed. Remains false if enumeration stops at invalid data.</summary>
     public readonly bool IsAtEnd => End == _message.Length;
 
     public readonly bool IsNumber(int field) => Number == field && _type == WireFormat.WireType.Varint;
 
     public readonly bool IsMessage(int field) => Number == field && HasContent;
 
-    /// <summary>Moves to the next field. Returns false at the end, and if the next field is invalid.</summary>
+    /// <summary>Advances to the next field. Returns false at the end of the message or on an invalid field.</summary>
     public bool MoveNext()
     {
         int at = End;

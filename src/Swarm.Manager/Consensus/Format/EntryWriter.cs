@@ -6,14 +6,14 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Converts log entries and their objects to the same bytes as the protobuf library. Not thread-safe.</summary>
-/// <remarks>The format repeats the spec in each task. This class converts each spec once, and then copies its bytes.</remarks>
+/// <summary>Serializes log entries and their objects, producing the same bytes as the protobuf library. Not thread-safe.</summary>
+/// <remarks>The format repeats the spec in every task, so each spec is serialized once and its bytes are copied.</remarks>
 internal sealed class EntryWriter
 {
     private readonly SharedTaskFields _shared = new();
     private byte[] _ownFields = [];
 
-    /// <summary>Converts an entry that the store has created. Each action must have a kind.</summary>
+    /// <summary>Serializes an entry created by the store. Every action must have a kind.</summary>
     public byte[] Write(InternalRaftRequest request)
     {
         int[] sizes = new int[request.Action.Count];
@@ -55,7 +55,7 @@ internal sealed class EntryWriter
     /// <summary>Gets the size of a message, in bytes.</summary>
     public int SizeOf(IMessage message) => _shared.SizeOf(message);
 
-    /// <summary>Converts a message. The target must have the size of the message.</summary>
+    /// <summary>Serializes a message into a span of exactly its size.</summary>
     public void Write(IMessage message, Span<byte> target)
     {
         if (message is not ClusterTask task || _shared.Split(task) is not ({ } own, { } spec, { } labels))
@@ -73,8 +73,8 @@ internal sealed class EntryWriter
         rest.CopyTo(target);
     }
 
-    /// <summary>Writes the tag and the length of a field. Its number must be below 16, so that the tag has one byte.</summary>
-    /// <returns>The number of bytes.</returns>
+    /// <summary>Writes a field's tag and length. The field number must be below 16 so that the tag fits in one byte.</summary>
+    /// <returns>The number of bytes written.</returns>
     public static int WriteHead(Span<byte> target, int field, long length)
     {
         target[0] = (byte)WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited);
@@ -88,7 +88,7 @@ internal sealed class EntryWriter
         return at;
     }
 
-    // Copies the fields with lower numbers, then writes the field. TaskDecoder is fast only if the numbers ascend.
+    // Copies the lower-numbered fields, then writes this one. TaskDecoder's fast path requires ascending field numbers.
     private static void Insert(int number, ReadOnlySpan<byte> content, ref ReadOnlySpan<byte> rest, ref Span<byte> target)
     {
         int at = 0;

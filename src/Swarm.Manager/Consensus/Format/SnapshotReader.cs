@@ -6,23 +6,23 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Reads the state of a cluster from the protobuf message <c>docker.swarmkit.v1.Snapshot</c>. Protobuf libraries read a message of at most
-/// 2 GiB. This class has no limit, because it reads one object at a time. It needs memory for the largest object only. Not thread-safe.
+/// Reads cluster state from a <c>docker.swarmkit.v1.Snapshot</c> message. Streaming one object at a time avoids protobuf's 2 GiB message
+/// limit and needs only enough memory for the largest object. Not thread-safe.
 /// </summary>
-/// <param name="content">The snapshot. The caller disposes it.</param>
+/// <param name="content">The snapshot stream, which the caller must dispose.</param>
 public sealed class SnapshotReader(Stream content)
 {
     private readonly ProtobufFieldReader _fields = new(content);
 
-    /// <summary>The members of the Raft group. Complete after all objects were read.</summary>
+    /// <summary>The members of the Raft group. Complete only after all objects have been read.</summary>
     public ClusterSnapshot Membership { get; } = new();
 
-    /// <summary>Reads the objects. Call this method once.</summary>
-    /// <returns>The objects, in the order of the snapshot. Each object is read when the caller requests it.</returns>
+    /// <summary>Reads the objects. Can be called only once.</summary>
+    /// <returns>The objects in snapshot order, read lazily.</returns>
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
     public IEnumerable<IStoreObject> ReadObjects() => ReadObjects(tasks: null);
 
-    // The caller of the public method may modify the objects, so they share nothing there.
+    // The public overload passes no decoder. Its callers may modify the objects, so they must not share data.
     private IEnumerable<IStoreObject> ReadObjects(TaskDecoder? tasks)
     {
         while (_fields.TryNext(long.MaxValue, out ProtobufField field))
@@ -49,7 +49,7 @@ public sealed class SnapshotReader(Stream content)
         }
     }
 
-    /// <summary>Reads the members of the Raft group, but no objects. Call this method instead of <see cref="ReadObjects()"/>.</summary>
+    /// <summary>Reads only the Raft group's members. Call this instead of <see cref="ReadObjects()"/>.</summary>
     /// <returns>The members.</returns>
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
     public ClusterSnapshot ReadMembership()
@@ -62,11 +62,12 @@ public sealed class SnapshotReader(Stream content)
         return Membership;
     }
 
-    /// <summary>Reads all objects into a state.</summary>
+    /// <summary>Reads all objects into a store view.</summary>
     /// <param name="index">The index of the last log entry that the snapshot contains.</param>
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
-    /// <exception cref="Swarm.Core.SwarmException"><see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a rule of
-    /// the store.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">
+    /// <see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a store invariant.
+    /// </exception>
     public StoreView ReadState(ulong index) => StoreView.FromObjects(index, ReadObjects(new TaskDecoder()));
 
     private void ReadOther(ProtobufField field)
@@ -82,13 +83,13 @@ public sealed class SnapshotReader(Stream content)
     }
 }
 
-/// <summary>The start of a field in a protobuf message.</summary>
-/// <param name="Number">The number of the field.</param>
-/// <param name="IsMessage">True if the value can be a message. False for a number.</param>
+/// <summary>A protobuf field header.</summary>
+/// <param name="Number">The field number.</param>
+/// <param name="IsMessage">True if the field is length-delimited; false if it is numeric.</param>
 /// <param name="Length">The number of bytes that follow.</param>
 internal readonly record struct ProtobufField(int Number, bool IsMessage, long Length);
 
-/// <summary>Reads the fields of a protobuf message of any length from a stream. Only one field is in memory. Not thread-safe.</summary>
+/// <summary>Streams the fields of an arbitrarily large protobuf message, one at a time. Not thread-safe.</summary>
 internal sealed class ProtobufFieldReader(Stream content)
 {
     private byte[] _buffer = new byte[64 * 1024];
@@ -99,11 +100,9 @@ internal sealed class ProtobufFieldReader(Stream content)
     /// <summary>The position of the next byte.</summary>
     public long Position => _read - (_end - _start);
 
-    /// <summary>
-    /// Reads the start of the next field. Then call <see cref="Read"/> or <see cref="Skip"/>, or read the fields inside it.
-    /// </summary>
-    /// <param name="end">The end of the message. <see cref="long.MaxValue"/>: the end of the stream.</param>
-    /// <param name="field">The start of the field.</param>
+    /// <summary>Reads the next field header. Follow with <see cref="Read"/> or <see cref="Skip"/>, or read the nested fields.</summary>
+    /// <param name="end">The message's end position, or <see cref="long.MaxValue"/> for the end of the stream.</param>
+    /// <param name="field">The field header.</param>
     /// <returns>False at the end of the message.</returns>
     public bool TryNext(long end, out ProtobufField field)
     {
@@ -149,7 +148,7 @@ internal sealed class ProtobufFieldReader(Stream content)
         return true;
     }
 
-    /// <summary>Reads the value of a field as a message. For a task, a decoder can replace the parser.</summary>
+    /// <summary>Parses a field's value as a message, using the task decoder if one is supplied.</summary>
     public IMessage Read(ProtobufField field, MessageParser parser, TaskDecoder? tasks = null)
     {
         if (field.Length > Array.MaxLength)
@@ -218,7 +217,7 @@ internal sealed class ProtobufFieldReader(Stream content)
         }
     }
 
-    // Reads more bytes. The buffer grows only when it is full, so a wrong length cannot allocate much memory.
+    // The buffer grows only when it is full, so a corrupt length can't trigger a huge allocation.
     private bool TryFill()
     {
         if (_start == _end)

@@ -9,8 +9,8 @@ using Extension = Swarm.Api.Objects.Extension;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Writes the state of a cluster as the protobuf message <c>docker.swarmkit.v1.Snapshot</c>. Protobuf libraries write a message of at most
-/// 2 GiB. This class has no limit, because it writes one object at a time. It needs memory for the largest object only.
+/// Writes cluster state as a <c>docker.swarmkit.v1.Snapshot</c> message. Streaming one object at a time avoids protobuf's 2 GiB message
+/// limit and needs only enough memory for the largest object.
 /// </summary>
 internal static class SnapshotWriter
 {
@@ -19,14 +19,14 @@ internal static class SnapshotWriter
     /// <summary>Writes a snapshot.</summary>
     /// <param name="content">The stream to write to.</param>
     /// <param name="membership">The members of the Raft group.</param>
-    /// <param name="state">The objects.</param>
-    /// <param name="cancellationToken">Cancels the writing between two objects.</param>
-    /// <exception cref="InvalidOperationException">An object was modified at the same time. The content is not valid.</exception>
+    /// <param name="state">The state to write.</param>
+    /// <param name="cancellationToken">Cancels the write. Checked between objects.</param>
+    /// <exception cref="InvalidOperationException">An object was modified concurrently, so the output is invalid.</exception>
     public static void Write(Stream content, ClusterSnapshot membership, IStoreReader state, CancellationToken cancellationToken = default)
     {
         var writer = new EntryWriter();
 
-        // The length of all objects comes before the first object.
+        // The objects are prefixed with their total length, so compute it first.
         long length = 0;
         foreach (SnapshotField field in SnapshotFields.All)
         {
@@ -50,7 +50,7 @@ internal static class SnapshotWriter
             }
         }
 
-        // With a wrong length, nobody could read the snapshot. The caller must not delete the log then.
+        // A wrong length makes the snapshot unreadable. Throw so that the caller doesn't delete the log.
         if (written != length)
         {
             throw new InvalidOperationException(
@@ -74,7 +74,7 @@ internal static class SnapshotWriter
     }
 }
 
-/// <summary>The fields of the message <c>StoreSnapshot</c>, in the order of their numbers. Each contains all objects of a kind.</summary>
+/// <summary>The fields of <c>StoreSnapshot</c>, ordered by number. Each holds all objects of one kind.</summary>
 internal static class SnapshotFields
 {
     public static readonly IReadOnlyList<SnapshotField> All =
@@ -91,12 +91,12 @@ internal static class SnapshotFields
         new(StoreSnapshot.VolumesFieldNumber, Volume.Parser, static state => state.All<Volume>()),
     ];
 
-    /// <summary>Finds a field. Returns null for a field of a newer version.</summary>
+    /// <summary>Finds a field by number, or returns null if it was added in a newer version.</summary>
     public static SnapshotField? Find(int number) => number >= 1 && number <= All.Count ? All[number - 1] : null;
 }
 
 /// <summary>One field of <c>StoreSnapshot</c>.</summary>
-/// <param name="Number">The number of the field.</param>
+/// <param name="Number">The field number.</param>
 /// <param name="Parser">Reads one object.</param>
-/// <param name="GetObjects">Gets the objects of this kind from a state.</param>
+/// <param name="GetObjects">Gets all objects of this kind from the store.</param>
 internal sealed record SnapshotField(int Number, MessageParser Parser, Func<IStoreReader, IEnumerable<IStoreObject>> GetObjects);

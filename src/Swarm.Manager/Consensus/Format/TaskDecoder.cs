@@ -9,32 +9,32 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>Reads tasks from a log or a snapshot. The result is equal to the result of the protobuf parser. Not thread-safe.</summary>
+/// <summary>Deserializes tasks from a log or snapshot, producing the same result as the protobuf parser. Not thread-safe.</summary>
 /// <remarks>
-/// Most bytes of a task are equal in many tasks: the spec, the labels, the networks and some times. This class parses them once, and the
-/// tasks share the result. So do not modify the tasks. The protobuf parser reads a message that has rare fields or an unusual order.
+/// Most of a task's data, such as its spec, labels, networks and some timestamps, is identical across many tasks. These parts are parsed
+/// once and shared, so the tasks must not be modified. Messages with uncommon or out-of-order fields fall back to the protobuf parser.
 /// </remarks>
 internal sealed class TaskDecoder
 {
     private const int Slots = 4096;
     private const int MaxCachedBytes = 2 * 1024 * 1024;
 
-    // The tasks share the empty collections of this task.
+    // Decoded tasks share this instance's empty collections.
     private readonly ClusterTask _empty = new();
 
-    // The hash of the bytes selects the slot. New bytes replace the earlier bytes of their slot.
+    // A direct-mapped cache, indexed by a hash of the bytes. A collision evicts the previous entry.
     private (byte[]? Bytes, object? Value)[]? _cache;
     private int _cachedBytes;
 
     /// <summary>Reads a task.</summary>
-    /// <exception cref="InvalidProtocolBufferException">The task has an invalid format.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The task is malformed.</exception>
     public ClusterTask Read(ReadOnlySpan<byte> bytes)
     {
         ClusterTask task = _empty.ShallowCopy();
         var field = new ProtobufFields(bytes);
         for (int last = 0; field.MoveNext(); last = field.Number)
         {
-            // A field can appear twice. Then the parser must merge both values.
+            // Fall back to the parser if a field appears twice, because the values must be merged.
             switch (field.Number > last || field.Number == ClusterTask.NetworksFieldNumber ? field.Number : 0, field.HasContent)
             {
                 case (ClusterTask.IdFieldNumber, true) when Ascii.IsValid(field.Content):
@@ -169,7 +169,7 @@ internal sealed class TaskDecoder
     private string ShareText(in ProtobufFields field) =>
         Find<string>(field.Content, field.Number, out int slot) ?? Add(slot, field.Content, Encoding.ASCII.GetString(field.Content));
 
-    // Different fields can have the same bytes, for example if they are empty. Their numbers give them different slots.
+    // Seed the hash with the field number, because different fields can have the same bytes (when empty, for example).
     private T? Find<T>(ReadOnlySpan<byte> bytes, int number, out int slot)
         where T : class
     {

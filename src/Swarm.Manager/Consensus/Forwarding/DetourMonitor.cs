@@ -20,7 +20,7 @@ internal sealed class DetourMonitor(ManagerConsensus consensus, LeaderForwarding
     private volatile string _problem = "";
     private bool _isChecking;
 
-    /// <summary>Gets a description of the broken path while calls take a detour. Empty otherwise. Thread-safe.</summary>
+    /// <summary>Gets a description of the broken path while a detour is active; otherwise, an empty string. Thread-safe.</summary>
     public string Problem => forwarding.Detour is null ? "" : _problem;
 
     /// <summary>Starts or ends the detour. Call it about once a second. It sends nothing while the leader is reachable.</summary>

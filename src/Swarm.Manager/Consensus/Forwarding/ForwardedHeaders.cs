@@ -4,9 +4,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Selects the metadata to forward. Metadata between caller and service is forwarded. Metadata about one connection is not.
-/// </summary>
+/// <summary>Filters metadata for forwarding. End-to-end metadata is kept, and hop-by-hop metadata is dropped.</summary>
 internal static class ForwardedHeaders
 {
     /// <summary>
@@ -28,7 +26,7 @@ internal static class ForwardedHeaders
         return headers;
     }
 
-    /// <summary>Selects the headers or trailers of a response that the caller receives.</summary>
+    /// <summary>Selects the response headers or trailers to pass back to the caller.</summary>
     public static Metadata ForResponse(Metadata metadata)
     {
         var left = new Metadata();

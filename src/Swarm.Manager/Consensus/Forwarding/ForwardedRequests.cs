@@ -4,9 +4,8 @@ using Grpc.Core;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The request messages of a forwarded call. It keeps the first message. So if a leader did not accept the call, the call can start again
-/// with the next leader. Each message is read only after the previous message was sent. So a slow leader also slows down the caller.
-/// Thread-safe.
+/// The request stream of a forwarded call. The first message is buffered so that a call one leader doesn't accept can be retried with the
+/// next. Each message is read only after the previous one is sent, so a slow leader applies backpressure to the caller. Thread-safe.
 /// </summary>
 internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, CancellationToken callerCancelled)
     where T : class
@@ -30,8 +29,8 @@ internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, Cancell
     }
 
     /// <summary>
-    /// Sends all messages to a leader, until the messages or the attempt end. Throws no errors, because the result of the call contains
-    /// them.
+    /// Sends messages to a leader until the stream completes or the attempt is canceled. Errors surface in the call's result instead of
+    /// being thrown.
     /// </summary>
     public async Task SendToAsync(IClientStreamWriter<T> leader, CancellationToken attempt)
     {
@@ -46,11 +45,11 @@ internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, Cancell
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
-            // The leader or the caller has ended the call. The result of the call contains the reason.
+            // The leader or caller terminated the call. The call's result has the reason.
         }
     }
 
-    /// <summary>Creates a reader for a service of this manager. It starts with the first message.</summary>
+    /// <summary>Creates a reader for handling the call locally, starting from the first message.</summary>
     public IAsyncStreamReader<T> ToReader() => new Reader(this);
 
     private async Task<T?> NextAsync(int sent, CancellationToken attempt)
@@ -83,7 +82,7 @@ internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, Cancell
         }
     }
 
-    // Waits for the read or the end of the attempt. The read continues after the attempt ends.
+    // Canceling the attempt abandons the wait but leaves the read running.
     private static async Task<bool> WaitAsync(Task<bool> reading, CancellationToken attempt)
     {
         var either = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,8 +6,8 @@ using Swarm.Manager.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Adds a <see cref="LeaderForwardingCall"/> to the methods of a service. It works with any messages, because each method has its own
-/// marshallers. This manager serves the sessions of nodes itself, unless the leader is a SwarmKit manager.
+/// Wraps a service's methods in a <see cref="LeaderForwardingCall"/>, using each method's marshallers to support any message type. Node
+/// sessions are served locally unless the leader is a SwarmKit manager.
 /// </summary>
 internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBase
 {

@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>The context of a call that is also cancelled when this manager is no longer the leader.</summary>
+/// <summary>A call context whose token is also canceled when this manager loses leadership.</summary>
 internal sealed class LeaderBoundContext(ServerCallContext call, CancellationToken cancellationToken) : ServerCallContext
 {
     protected override string MethodCore => call.Method;

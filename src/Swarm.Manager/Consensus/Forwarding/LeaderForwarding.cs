@@ -10,18 +10,18 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// Forwards calls to the leader, so that clients can use any manager. If this manager is the leader, it executes the calls itself. The
-/// leader receives the identity of the original caller. Responses return unchanged, message by message. Thread-safe.
+/// Forwards calls to the leader so that clients can use any manager, or runs them locally if this manager is the leader. The caller's
+/// identity is preserved, and responses are relayed unchanged, message by message. This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// If there is no leader, a call waits for one. A call is repeated if the leader did not execute it, or if it is safe to execute it twice.
-/// If the outcome is unknown, the call fails with <see cref="SwarmErrorCode.OutcomeUnknown"/>. If the leader changes, open streams end with
+/// Calls wait while there is no leader. A call is retried if it is idempotent or the leader did not execute it. If the outcome is unknown,
+/// the call fails with <see cref="SwarmErrorCode.OutcomeUnknown"/>. When the leader changes, open streams fail with
 /// <see cref="SwarmErrorCode.Unavailable"/>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 {
-    /// <summary>The error message if there is no leader. SwarmKit uses the same text.</summary>
+    /// <summary>The error message used when there is no leader. It matches SwarmKit's.</summary>
     public const string NoLeader =
         "The swarm does not have a leader. It's possible that too few managers are online. "
         + "Make sure more than half of the managers are online.";
@@ -29,10 +29,12 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>The <see cref="SwarmException.Reason"/> of an error with the message <see cref="NoLeader"/>.</summary>
     public const string NoLeaderReason = RetryProtocol.NoLeaderReason;
 
-    /// <summary>The <see cref="SwarmException.Reason"/> if the managers have lost their quorum. The message then says what to do.</summary>
+    /// <summary>
+    /// The <see cref="SwarmException.Reason"/> used when the managers have lost quorum. The error message explains how to recover.
+    /// </summary>
     public const string NoQuorumReason = RetryProtocol.NoQuorumReason;
 
-    /// <summary>Says what to do if the missing managers cannot return.</summary>
+    /// <summary>Recovery instructions for when the missing managers are permanently lost.</summary>
     public const string HowToRecover =
         "If they have lost their state, run 'swarmctl cluster recover' on one remaining manager (in C#: SwarmNode.ForceNewClusterAsync)";
 
@@ -51,13 +53,13 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     private long? _leaderLost;
     private bool _disposed;
 
-    /// <summary>Creates the forwarding. It starts to follow leadership changes immediately.</summary>
+    /// <summary>Initializes a new instance and starts tracking leadership changes.</summary>
     /// <param name="resolver">Finds the leader.</param>
     /// <param name="connector">Connects to the leader with this manager's certificate.</param>
-    /// <param name="mailbox">Processes leadership changes. Also provides the clock. Calls do not run in this mailbox.</param>
-    /// <param name="options">Settings. Default: the default values.</param>
-    /// <param name="logger">Receives messages about leadership changes. Default: no logs.</param>
-    /// <exception cref="ArgumentException">A setting is out of range.</exception>
+    /// <param name="mailbox">The mailbox that processes leadership changes and provides the clock. Forwarded calls run outside it.</param>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <param name="logger">An optional logger for leadership changes.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal LeaderForwarding(
         ILeaderResolver resolver,
         IRpcConnector connector,
@@ -79,18 +81,17 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         OnChanged(this, EventArgs.Empty);
     }
 
-    /// <summary>Raised when the way to the leader has changed.</summary>
+    /// <summary>Occurs when the route to the leader changes.</summary>
     public event EventHandler? Changed;
 
-    /// <summary>Gets the way to the leader. Null if no leader is known.</summary>
+    /// <summary>Gets the route to the leader, or null if no leader is known.</summary>
     public LeaderRoute? Current => GetRoute(out _, null);
 
-    /// <summary>True if this manager can execute or forward calls now: it is the leader, or knows the leader.</summary>
+    /// <summary>Gets whether this manager is the leader or knows which manager is.</summary>
     internal bool HasLeader => _resolver.Current is { IsLeading: true } or { Leader: not null };
 
     /// <summary>
-    /// The time since which this manager knows no leader. Null if there is a leader. After a restart without a leader, it is the time of
-    /// the start.
+    /// Gets the time when the leader was lost, or null if there is a leader. If no leader has been seen yet, this is the startup time.
     /// </summary>
     internal DateTimeOffset? NoLeaderSince
     {
@@ -106,13 +107,16 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
     internal LeaderForwardingOptions Options { get; }
 
-    /// <summary>Gets the managers that must be started so that there is a leader. Empty if they are not known. Any thread can call it.</summary>
+    /// <summary>
+    /// Gets or sets a callback that describes which managers to start to restore quorum, or returns an empty string if unknown. It may be
+    /// called on any thread.
+    /// </summary>
     internal Func<string> GetQuorumAdvice { get; set; } = static () => "";
 
     /// <summary>Gets the action that runs in the mailbox when the leader is slow to answer a call.</summary>
     internal Action OnSlowCall { get; init; } = static () => { };
 
-    /// <summary>Gets the full names of the methods that features declare as safe to run twice.</summary>
+    /// <summary>Gets the full names of the methods that features have declared idempotent.</summary>
     internal IReadOnlyList<string> IdempotentMethods { get; init; } = [];
 
     /// <summary>Gets or sets the manager that relays calls while the leader cannot be reached directly. A leader change resets it.</summary>
@@ -136,7 +140,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
                 if (_route is { } direct)
                 {
-                    // Release the calls that hang on the direct route.
+                    // Release any calls stuck on the direct route.
                     _route = CreateRoute(direct.State);
                     _mailbox.Post(() => Retire(direct));
                 }
@@ -156,7 +160,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     internal TimeProvider Time => _mailbox.Time;
 
     /// <summary>Adds forwarding to a service that only the leader can execute.</summary>
-    /// <returns>The service. All its calls run on the leader.</returns>
+    /// <returns>A service whose calls run on the leader.</returns>
     internal ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -168,8 +172,8 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>Waits before the next attempt to reach the leader.</summary>
     public Task PauseAsync(CancellationToken end) => PauseAsync(Options.RetryDelay, end);
 
-    /// <summary>Stops the forwarding. Calls in progress and waiting calls fail.</summary>
-    /// <returns>Completes when the connection is closed.</returns>
+    /// <summary>Stops forwarding and fails all in-flight and waiting calls.</summary>
+    /// <returns>A task that completes when the connections are closed.</returns>
     public async ValueTask DisposeAsync()
     {
         _resolver.Changed -= OnChanged;
@@ -195,9 +199,9 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the route to the current leader. Null if there is no leader.</summary>
+    /// <summary>Returns the route to the current leader, or null if there is no leader.</summary>
     /// <param name="state">The current leader state.</param>
-    /// <param name="waiter">Completed at the next change, if there is no leader.</param>
+    /// <param name="waiter">A waiter to signal on the next leadership change if there is no route.</param>
     /// <param name="allowDetour">True to get the route to <see cref="Detour"/> if there is one.</param>
     internal LeaderRoute? GetRoute(out LeaderState state, TaskCompletionSource? waiter, bool allowDetour = false)
     {
@@ -215,7 +219,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for a leadership change, a timeout or the end of the call.</summary>
+    /// <summary>Waits until leadership changes, the timeout elapses or the call is canceled.</summary>
     internal async Task WaitAsync(TaskCompletionSource change, TimeSpan time, CancellationToken cancellationToken)
     {
         await PauseAsync(time, cancellationToken, change);
@@ -223,7 +227,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Waits for a time, until a token is cancelled, or until a task is completed. Does not throw.</summary>
+    /// <summary>Waits until the delay elapses, the token is canceled or the task completes, without throwing.</summary>
     internal async Task PauseAsync(TimeSpan time, CancellationToken end, TaskCompletionSource? change = null)
     {
         change ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -238,19 +242,21 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         registration.Unregister();
     }
 
-    /// <summary>Checks whether this manager serves the session of a caller. If another manager has forwarded the call, only the leader does.</summary>
+    /// <summary>
+    /// Determines whether this manager handles the caller's session itself. Sessions forwarded by another manager are left to the leader.
+    /// </summary>
     internal bool ServesSessionOf(ServerCallContext context) =>
         !Volatile.Read(ref _disposed)
         && Volatile.Read(ref _route) is not { ServesAllNodes: true }
         && !ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
-    /// <summary>Describes why there is no leader, and what to do.</summary>
+    /// <summary>Creates the no-leader error, including recovery advice if available.</summary>
     internal SwarmException CreateNoLeaderError(Exception? cause = null) =>
         GetQuorumAdvice() is { Length: > 0 } advice
             ? new SwarmException(SwarmErrorCode.Unavailable, $"{NoLeader} {advice}", cause) { Reason = NoQuorumReason }
             : new SwarmException(SwarmErrorCode.Unavailable, NoLeader, cause) { Reason = NoLeaderReason };
 
-    /// <summary>Adds a task that completes at the next leadership change.</summary>
+    /// <summary>Registers a waiter to be signaled on the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)
     {
         lock (_gate)
@@ -269,7 +275,6 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         }
     }
 
-    /// <summary>Removes a task that no longer needs to complete at the next leadership change.</summary>
     internal void RemoveWaiter(TaskCompletionSource waiter)
     {
         lock (_gate)
@@ -303,7 +308,8 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         _waiting.Clear();
     }
 
-    // Call this method under the lock. While no new leader is known, calls to the last leader continue, because it may still be the leader.
+    // The caller must hold the lock. In-flight calls to the last known leader continue until a new one is found, since it may still be the
+    // leader.
     private LeaderRoute? UpdateRoute(LeaderState state)
     {
         bool hasLeader = state is { IsLeading: true } or { Leader: not null };
@@ -327,7 +333,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
         if (state.Leader is { } leader)
         {
-            // Any thread can get here, and a logger can block. Vital threads need the lock.
+            // Log from the mailbox: a logger can block, and latency-sensitive threads need this lock.
             _mailbox.Post(() => ForwardingLog.Leader(_logger, leader.NodeId, leader.Address));
         }
 
@@ -349,7 +355,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
         async Task ProbeAsync()
         {
-            // When the leader's disk is slow, every call is.
+            // Rate-limit probes, because a slow disk on the leader makes every call slow.
             if (probed is not { } last || Time.GetElapsedTime(last) >= LeaderForwardingOptions.SlowCall)
             {
                 probed = Time.GetTimestamp();
@@ -359,7 +365,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         }
     }
 
-    // Call this method under the lock.
+    // The caller must hold the lock.
     private void EndDetour()
     {
         if (_detour is { } ended)
@@ -415,8 +421,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 }
 
 /// <summary>
-/// Log messages of call forwarding. Event ids and names are part of the public contract: you can add events, but do not change existing
-/// events.
+/// Log messages for call forwarding. Event IDs and names are part of the public contract, so existing ones must not change.
 /// </summary>
 internal static partial class ForwardingLog
 {

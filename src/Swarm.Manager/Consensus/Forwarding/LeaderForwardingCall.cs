@@ -10,8 +10,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// One forwarded call. It finds the leader, or waits for a leader, and decides whether a failed attempt can be repeated. Use an instance
-/// for one call only.
+/// Forwards a single call: finds or waits for the leader and decides whether a failed attempt can be retried. Instances cannot be reused.
 /// </summary>
 internal sealed class LeaderForwardingCall
 {
@@ -28,7 +27,8 @@ internal sealed class LeaderForwardingCall
         _context = context;
         _forwarded = ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
-        // An agent moves its session to another manager by itself. A stopping agent has no time for that, so Departure may take the detour.
+        // Dispatcher calls skip the detour because agents fail over to another manager themselves. A stopping agent has no time to fail
+        // over, so Departure calls may use it.
         _allowDetour =
             !_forwarded
             && !ForwardedIdentity.IsDetour(context.RequestHeaders)
@@ -37,7 +37,7 @@ internal sealed class LeaderForwardingCall
         _timeout = LeaderForwardingOptions.LeaderWait;
         if (context.Deadline != DateTime.MaxValue)
         {
-            // End before the deadline, so that the caller still receives the reason.
+            // Time out before the deadline so that the caller still gets a meaningful error.
             TimeSpan left = (context.Deadline.ToUniversalTime() - owner.Time.GetUtcNow().UtcDateTime) * 0.9;
             _timeout = left < _timeout ? left : _timeout;
         }
@@ -48,16 +48,16 @@ internal sealed class LeaderForwardingCall
         /// <summary>Return this result to the caller.</summary>
         Return,
 
-        /// <summary>Try again. The leader did not execute the call, or it is safe to execute the call twice.</summary>
+        /// <summary>Retry, because the call is idempotent or the leader did not execute it.</summary>
         Retry,
 
-        /// <summary>There is no response, and the leader may have executed the call.</summary>
+        /// <summary>No response arrived, but the leader may have executed the call.</summary>
         Unknown,
     }
 
     private TimeSpan RemainingTime => _timeout - _owner.Time.GetElapsedTime(_startTime);
 
-    /// <summary>Returns the current leader. Waits if there is none.</summary>
+    /// <summary>Returns the route to the leader, waiting for one if necessary.</summary>
     private async Task<LeaderRoute> RouteAsync()
     {
         while (true)
@@ -90,8 +90,8 @@ internal sealed class LeaderForwardingCall
         }
     }
 
-    /// <summary>Waits a short time for a leader, as long as an election needs.</summary>
-    /// <returns>The time since which there is no leader. Null if there is one.</returns>
+    /// <summary>Waits for a leader just long enough for a normal election to finish.</summary>
+    /// <returns>The time when the leader was lost, or null if there is a leader.</returns>
     private async Task<DateTimeOffset?> FindLossOfLeaderAsync()
     {
         while (true)
@@ -113,8 +113,8 @@ internal sealed class LeaderForwardingCall
         }
     }
 
-    /// <summary>Waits before the next attempt, for a short time or until the leader changes.</summary>
-    /// <param name="failure">The error of the last attempt. Thrown if no time is left.</param>
+    /// <summary>Waits until the retry delay elapses or the leader changes.</summary>
+    /// <param name="failure">The error from the last attempt, wrapped and thrown if time has run out.</param>
     private async Task WaitBeforeRetryAsync(Exception failure)
     {
         TimeSpan left = RemainingTime;
@@ -188,7 +188,7 @@ internal sealed class LeaderForwardingCall
         RpcErrors.IsTransportError(error)
         || (error.StatusCode == StatusCode.Cancelled && error.Trailers.Get(RpcErrors.CodeTrailer) is null);
 
-    /// <summary>Converts an error of the leader to the error of this call.</summary>
+    /// <summary>Translates an error from the leader into the error returned to the caller.</summary>
     private RpcException ToCallError(RpcException error)
     {
         if (
@@ -266,7 +266,7 @@ internal sealed class LeaderForwardingCall
         where TRequest : class
         where TResponse : class
     {
-        // A call that is safe to retry moves to a new leader at once. Any other call gives the former leader time to report the outcome.
+        // Idempotent calls switch to a new leader immediately. Other calls give the former leader time to report the outcome.
         CancellationToken abandon = IsIdempotent(method) ? route.StreamsEnd : route.CallsEnd;
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, abandon);
         using ITimer slow = _owner.Time.CreateTimer(
@@ -290,7 +290,7 @@ internal sealed class LeaderForwardingCall
     private static bool IsRead(IMethod method) =>
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
 
-    /// <summary>Checks whether a method can safely run twice. This is true for reads, and for reports of the current status.</summary>
+    /// <summary>Determines whether a method is safe to run twice, as reads and status reports are.</summary>
     private bool IsIdempotent(IMethod method) =>
         IsRead(method)
         || _owner.IdempotentMethods.Contains(method.FullName)
@@ -302,7 +302,7 @@ internal sealed class LeaderForwardingCall
 
     private const string LeadershipLost = "the connection ended, because the leader of the cluster changed";
 
-    /// <summary>True after a part of the response was sent to the caller. Then the call cannot start again.</summary>
+    /// <summary>Set once any part of the response has been sent, after which the call cannot be retried.</summary>
     private bool _hasResponded;
 
     public Task ServerStreamingAsync<TRequest, TResponse>(
@@ -331,7 +331,7 @@ internal sealed class LeaderForwardingCall
         }
     }
 
-    /// <summary>Opens a session on this manager, as soon as it has contact with a leader. Forwards it to a SwarmKit leader.</summary>
+    /// <summary>Opens a session on this manager once a leader is known, or forwards the session if the leader runs SwarmKit.</summary>
     public async Task SessionAsync<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         TRequest request,
@@ -363,7 +363,7 @@ internal sealed class LeaderForwardingCall
         await ServerStreamingAsync(method, request, responses, handler);
     }
 
-    /// <summary>Serves a watch from this manager's state, or through the detour while that state is frozen.</summary>
+    /// <summary>Serves a watch from local state, or through the detour while this manager is cut off from the leader.</summary>
     public async Task WatchAsync<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         TRequest request,
@@ -443,7 +443,7 @@ internal sealed class LeaderForwardingCall
         }
     }
 
-    // The requests are null if the call has only one request.
+    // The requests argument is null for calls without a request stream.
     private async Task<T> StreamAsync<TRequest, T>(
         ForwardedRequests<TRequest>? requests,
         Func<ServerCallContext, Task<T>> runHere,
@@ -464,14 +464,14 @@ internal sealed class LeaderForwardingCall
             }
             catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
             {
-                // A service of this manager may have processed requests of the stream. Then they must not be sent again.
+                // A local handler may already have processed streamed requests, so they must not be replayed.
                 bool canRestart = !_hasResponded && (requests is null || (!route.IsLocal && requests.CanRestart));
                 failure =
                     canRestart && ClassifyError(e, route, isIdempotent: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
             }
             finally
             {
-                // Stop all tasks that still copy messages.
+                // Stop any tasks that are still copying messages.
                 attempt.Cancel();
                 attempt.Dispose();
             }
@@ -511,7 +511,7 @@ internal sealed class LeaderForwardingCall
         return ToCallError(failure);
     }
 
-    // Read the next message only after the caller has received this one. So a slow caller also slows down the leader.
+    // Relay one message at a time so that a slow caller applies backpressure to the leader.
     private async Task RelayAsync<T>(IAsyncStreamReader<T> leader, Task<Metadata> headers, IServerStreamWriter<T> origin)
     {
         Task started = ForwardHeadersAsync(headers);
@@ -539,7 +539,7 @@ internal sealed class LeaderForwardingCall
         }
         catch (RpcException)
         {
-            // The result of the call contains the same error.
+            // The same error surfaces in the call's result.
             return;
         }
 

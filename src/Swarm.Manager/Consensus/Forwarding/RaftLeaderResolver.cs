@@ -6,18 +6,18 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds the leader of the Raft group. Thread-safe.</summary>
+/// <summary>Resolves the current Raft leader. This type is thread-safe.</summary>
 internal sealed class RaftLeaderResolver : ILeaderResolver
 {
     private readonly RaftNode _node;
     private readonly RaftMemberTable _members;
     private readonly StoreWriter _writer;
 
-    /// <summary>Creates the resolver. It needs no cleanup.</summary>
-    /// <param name="node">The Raft node of this manager.</param>
-    /// <param name="members">The members of the Raft group, with their addresses.</param>
-    /// <param name="writer">The writer of the store. This manager counts as the leader after its writer accepts commands.</param>
-    /// <param name="proposer">Reports changes of the known leader.</param>
+    /// <summary>Initializes a new instance, which requires no cleanup.</summary>
+    /// <param name="node">The local Raft node.</param>
+    /// <param name="members">The Raft members and their addresses.</param>
+    /// <param name="writer">The store writer. This manager is considered the leader only once the writer is accepting commands.</param>
+    /// <param name="proposer">The source of leader change notifications.</param>
     public RaftLeaderResolver(RaftNode node, RaftMemberTable members, StoreWriter writer, RaftProposer proposer)
     {
         ArgumentNullException.ThrowIfNull(node);

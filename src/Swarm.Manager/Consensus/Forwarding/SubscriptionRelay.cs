@@ -8,13 +8,13 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Keeps the stream of log subscriptions of one node open while the leader changes. Agents end their session when this stream ends, also the
-/// agents of SwarmKit.
+/// Keeps a node's log subscription stream open across leader changes, because agents (including SwarmKit's) drop their session when the
+/// stream closes.
 /// </summary>
 internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWriter<SubscriptionMessage> node, ServerCallContext context)
     : IServerStreamWriter<SubscriptionMessage>
 {
-    // A new leader ends this wait. It is long, because thousands of streams can wait.
+    // The delay is long because thousands of streams may be waiting. A new leader cuts it short.
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly SortedSet<string> _open = new(StringComparer.Ordinal);
@@ -25,7 +25,7 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
         set => node.WriteOptions = value;
     }
 
-    /// <summary>Forwards the stream to each leader, until the node or a leader ends it.</summary>
+    /// <summary>Forwards the stream to each successive leader until either side closes it.</summary>
     /// <param name="forward">Forwards the stream to the current leader, and writes its messages to the given stream.</param>
     public async Task RunAsync(Func<IServerStreamWriter<SubscriptionMessage>, Task> forward)
     {
@@ -40,7 +40,7 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
             catch (Exception e)
                 when (IsLossOfLeader(e) && owner.ServesSessionOf(context) && !context.CancellationToken.IsCancellationRequested)
             {
-                // The readers of these subscriptions were connected to the former leader.
+                // Close these subscriptions, since their readers were connected to the former leader.
                 foreach (string id in _open.ToArray())
                 {
                     await WriteAsync(new SubscriptionMessage { Id = id, Close = true });

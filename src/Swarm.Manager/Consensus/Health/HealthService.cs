@@ -8,23 +8,25 @@ using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 namespace Swarm.Manager;
 
 /// <summary>
-/// SwarmKit's health service. It reports to other managers whether a component of this manager works. The empty name stands for the whole
-/// process. This is not the service <c>grpc.health.v1</c>. Thread-safe.
+/// Implements SwarmKit's health service (not <c>grpc.health.v1</c>), which reports component health to other managers. An empty component
+/// name refers to the whole process. This type is thread-safe.
 /// </summary>
 internal sealed class HealthService : Api.Health.HealthBase
 {
     /// <summary>
-    /// The name of the Raft component. It is serving while the Raft node runs, even without a leader. Members request and grant votes only
-    /// if this component of the other member is serving.
+    /// The Raft component, which is healthy whenever the Raft node is running, even without a leader. Members exchange votes only with
+    /// peers whose Raft component is healthy.
     /// </summary>
     public const string Raft = "Raft";
 
     /// <summary>
-    /// The name of the control API component. It is serving while this manager can execute requests or forward them to the leader.
+    /// The control API component, which is healthy while this manager can execute requests or forward them to the leader.
     /// </summary>
     public const string ControlApi = "ControlAPI";
 
-    /// <summary>The part that does not serve while the manager repairs its log. SwarmKit managers do not have it.</summary>
+    /// <summary>
+    /// The voting component, which is unhealthy while the manager is repairing its log. SwarmKit managers do not expose it.
+    /// </summary>
     public const string Vote = "swarm.ext.v1.Vote";
 
     private readonly ConcurrentDictionary<string, Func<Serving>> _parts = new(StringComparer.Ordinal)
@@ -36,9 +38,9 @@ internal sealed class HealthService : Api.Health.HealthBase
     /// <param name="part">The name of the component.</param>
     public void SetStatus(string part, Serving status) => _parts[part] = () => status;
 
-    /// <summary>Sets a function that determines the status of a component at each request.</summary>
+    /// <summary>Registers a health check that is evaluated on every request.</summary>
     /// <param name="part">The name of the component.</param>
-    /// <param name="isServing">Returns true if the component works. Called from any thread. Must return immediately.</param>
+    /// <param name="isServing">Returns true if the component is healthy. It may be called on any thread and must not block.</param>
     public void SetCheck(string part, Func<bool> isServing)
     {
         ArgumentNullException.ThrowIfNull(isServing);

@@ -7,17 +7,17 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Reports the version and the features of this manager to other members. SwarmKit managers do not have this service, so members use it to
-/// detect the software. Thread-safe.
+/// Reports this manager's version and features to other members. SwarmKit lacks this service, so members also use it to tell the two
+/// implementations apart. This type is thread-safe.
 /// </summary>
-/// <param name="version">The version of the program.</param>
-/// <param name="features">The names of the features, in any order.</param>
+/// <param name="version">The software version.</param>
+/// <param name="features">The feature names, in any order.</param>
 internal sealed class PeerService(string version, IReadOnlyList<string> features) : Api.Ext.Peer.PeerBase
 {
-    /// <summary>Gets the id of this manager's node. Default: empty, which means that the service does not report it.</summary>
+    /// <summary>Gets the node ID to report. It is empty by default.</summary>
     internal string NodeId { get; init; } = "";
 
-    /// <summary>Gets the clock that the service reports. Default: none.</summary>
+    /// <summary>Gets the clock whose time is reported, if any.</summary>
     internal TimeProvider? Time { get; init; }
 
     public override Task<CapabilitiesResponse> Capabilities(CapabilitiesRequest request, ServerCallContext context)

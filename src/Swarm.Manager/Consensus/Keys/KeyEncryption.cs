@@ -5,8 +5,8 @@ using Swarm.Raft.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Encrypts small data that changes rarely, such as key files. Uses AES-256-GCM. A random nonce of 96 bits precedes the text. This is safe
-/// for up to 2^32 texts per key (NIST SP 800-38D §8.3). Key files are written only a few times per key.
+/// Encrypts small, rarely changed data such as key files with AES-256-GCM. A random 96-bit nonce is prepended to the ciphertext. This is
+/// safe for up to 2^32 messages per key (NIST SP 800-38D §8.3), and key files are written only a few times per key.
 /// </summary>
 internal static class KeyEncryption
 {
@@ -24,7 +24,7 @@ internal static class KeyEncryption
         return encryptedText;
     }
 
-    /// <summary>Decrypts a text. Returns null if the key is wrong, or if the text was changed.</summary>
+    /// <summary>Returns the plaintext, or null if the key is wrong or the ciphertext has been modified.</summary>
     internal static byte[]? Decrypt(ReadOnlySpan<byte> key, ReadOnlySpan<byte> encryptedText, ReadOnlySpan<byte> associated)
     {
         if (encryptedText.Length < Overhead)

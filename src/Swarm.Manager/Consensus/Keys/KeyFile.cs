@@ -9,10 +9,11 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Reads and writes the key file of a manager. All numbers are little-endian. Header: magic "SwarmKey" (8 bytes), format version 1 (4),
-/// flags (4 bytes, bit 0: encrypted), version of the cluster object (8), length of the body (4), zero (4). Body: number of keys (4), then
-/// keys of 32 bytes, newest first. If the manager is locked, the body is encrypted with the unlock key, and the header is authenticated.
-/// The last 32 bytes are the SHA-256 hash of header and body. The hash distinguishes a damaged file from a wrong key.
+/// Reads and writes a manager's key file. Integers are little-endian and sizes are in bytes.
+/// Header: magic "SwarmKey" (8), format version 1 (4), flags (4; bit 0 = encrypted), cluster object version (8), body length (4), zero (4).
+/// Body: key count (4), then 32-byte keys, newest first. On a locked manager, the unlock key encrypts the body and authenticates the
+/// header.
+/// Trailer: SHA-256 of the header and body (32), which distinguishes a corrupt file from a wrong key.
 /// </summary>
 internal static class KeyFile
 {
@@ -49,12 +50,13 @@ internal static class KeyFile
     }
 
     /// <summary>Reads a key file.</summary>
-    /// <param name="file">The content of the file.</param>
-    /// <param name="path">The path of the file, for error messages.</param>
+    /// <param name="file">The file contents.</param>
+    /// <param name="path">The file path, used in error messages.</param>
     /// <param name="unlockKey">The unlock key, or null. Ignored if the file is not encrypted.</param>
     /// <exception cref="ManagerLockedException">The file is encrypted, and the unlock key is missing or wrong.</exception>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged, or has a newer
-    /// format.</exception>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is corrupt or uses a newer format.
+    /// </exception>
     internal static KeyRing Read(ReadOnlySpan<byte> file, string path, UnlockKey? unlockKey)
     {
         if (file.Length < HeaderBytes + HashBytes || BinaryPrimitives.ReadUInt64LittleEndian(file) != Magic)

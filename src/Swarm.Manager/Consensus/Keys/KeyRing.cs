@@ -8,16 +8,15 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The content of a manager's key file: the data keys and the unlock key. Immutable. A change creates a new key ring, which takes effect
-/// after it was written to disk.
+/// An immutable set of a manager's data keys and unlock key. Each change produces a new key ring, which takes effect once it has been
+/// written to disk.
 /// </summary>
-/// <param name="Keys">The data keys, newest first. At least one. The first key encrypts new data.</param>
-/// <param name="UnlockKey">The key that encrypts the file. Null if the manager is not locked.</param>
-/// <param name="Version">The version of the cluster object that contained <paramref name="UnlockKey"/>. 0 if no version was applied
-/// yet.</param>
+/// <param name="Keys">One or more data keys, newest first. The first key encrypts new data.</param>
+/// <param name="UnlockKey">The key that encrypts the file, or null if the manager is not locked.</param>
+/// <param name="Version">The cluster object version that <paramref name="UnlockKey"/> came from, or 0 if none has been applied.</param>
 internal sealed record KeyRing(IReadOnlyList<DataKey> Keys, UnlockKey? UnlockKey, ulong Version)
 {
-    /// <summary>The maximum number of data keys. The limit is reached only if many key changes do not complete.</summary>
+    /// <summary>The maximum number of data keys, reached only if many key rotations are left unfinished.</summary>
     internal const int MaxKeys = 64;
 
     internal DataKey Current => Keys[0];
@@ -28,15 +27,13 @@ internal sealed record KeyRing(IReadOnlyList<DataKey> Keys, UnlockKey? UnlockKey
 
     internal KeyRing WithNewKey(DataKey key) => this with { Keys = [key, .. Keys] };
 
-    /// <summary>
-    /// Applies the unlock key of the cluster. Returns null if nothing changes, or if the version is older than the applied version.
-    /// </summary>
-    /// <param name="key">The unlock key. Null if managers are not locked.</param>
+    /// <summary>Applies the cluster's unlock key. Returns null if nothing changes or the version is stale.</summary>
+    /// <param name="key">The unlock key, or null if managers are not locked.</param>
     /// <param name="version">The version of the cluster object.</param>
-    /// <param name="fresh">A new data key. Used if the key ring is not full.</param>
+    /// <param name="fresh">The data key to rotate to, unless the key ring is full.</param>
     internal KeyRing? ApplyUnlockKey(UnlockKey? key, ulong version, DataKey fresh)
     {
-        // At its start, a manager reads old entries of the log again. They can contain unlock keys that were replaced later.
+        // Log entries replayed at startup may contain unlock keys that have since been replaced.
         if (version < Version)
         {
             return null;
@@ -44,22 +41,20 @@ internal sealed record KeyRing(IReadOnlyList<DataKey> Keys, UnlockKey? UnlockKey
 
         if (Equals(key, UnlockKey))
         {
-            // A new manager first receives the current key, and then reads older keys from the log.
+            // Record the version, because a new manager receives the current key before it replays older keys from the log.
             return Version == 0 && version > 0 ? this with { Version = version } : null;
         }
 
-        // The data keys were stored without encryption, or encrypted with a key that is no longer trusted. So new data needs a new data
-        // key.
+        // Rotate the data key, because the existing ones were stored unencrypted or under a key that is no longer trusted.
         KeyRing keys = key is not null && CanAddKey ? WithNewKey(fresh) : this;
         return keys with { UnlockKey = key, Version = version };
     }
 
-    /// <summary>Removes the data keys that are no longer used. Returns null if all keys are still used.</summary>
-    /// <param name="inUse">The ids of the keys that are still used.</param>
+    /// <summary>Returns a key ring without the obsolete data keys, or null if all are still needed.</summary>
+    /// <param name="inUse">The IDs of the keys still in use.</param>
     internal KeyRing? Retire(IReadOnlyCollection<uint> inUse)
     {
-        // Keep all keys that are newer than the oldest used key. If the keys changed while a snapshot was written, that snapshot reports
-        // only its first key.
+        // Keep every key newer than the oldest one in use, because a snapshot written during a rotation reports only its first key.
         int oldest = 0;
         for (int i = 1; i < Keys.Count; i++)
         {
@@ -70,7 +65,7 @@ internal sealed record KeyRing(IReadOnlyList<DataKey> Keys, UnlockKey? UnlockKey
     }
 }
 
-/// <summary>A key that encrypts the log of a manager. Its id is derived from its bytes, so different keys have different ids.</summary>
+/// <summary>A key that encrypts a manager's log. Its ID is derived from the key material.</summary>
 internal sealed class DataKey
 {
     private readonly byte[] _material;
@@ -87,7 +82,7 @@ internal sealed class DataKey
 
     internal ReadOnlySpan<byte> Material => _material;
 
-    /// <summary>Creates a random key. Its id is not 0 and differs from the ids of the other keys.</summary>
+    /// <summary>Generates a random key with a nonzero ID that none of the other keys has.</summary>
     internal static DataKey Create(IRandomBytes random, IReadOnlyList<DataKey> others)
     {
         Span<byte> material = stackalloc byte[AesGcmLogCipher.KeyBytes];

@@ -8,12 +8,12 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The keys of one manager, stored in a file of its state directory. Data keys encrypt the log and the snapshots. While the manager is
-/// locked, they also encrypt its private keys, and the file itself is encrypted with the unlock key of the cluster. So nobody can read the
-/// state of a locked manager without the unlock key. Each change replaces the whole file atomically. After a crash, the directory contains
-/// the old or the new file, and both can decrypt all other files. Thread-safe. Methods that change the keys wait for the disk.
-/// <para>To change the keys, call <see cref="Rotate"/> or <see cref="SetUnlockKey"/>, then <see cref="RaftDisk.Rotate"/> and
-/// <see cref="CertificateDirectory.Reprotect"/>. After a snapshot has replaced the old log, call <see cref="Retire"/>.</para>
+/// Manages the encryption keys stored in a manager's state directory. Data keys encrypt the log and snapshots. On a locked manager they
+/// also encrypt the private keys, and the key file is encrypted with the cluster's unlock key, so the state is unreadable without it.
+/// <para>Each change replaces the file atomically. A crash leaves either the old or the new version, and both can decrypt all other files.
+/// This type is thread-safe. Methods that change keys block on disk I/O.</para>
+/// <para>To rotate keys, call <see cref="Rotate"/> or <see cref="SetUnlockKey"/>, then <see cref="RaftDisk.Rotate"/> and
+/// <see cref="CertificateDirectory.Reprotect"/>. Once a snapshot has replaced the old log, call <see cref="Retire"/>.</para>
 /// </summary>
 public sealed class ManagerKeys : IDisposable
 {
@@ -46,42 +46,45 @@ public sealed class ManagerKeys : IDisposable
         _protector = new NodeKeyProtector(() => _ring, random);
     }
 
-    /// <summary>The path of the file.</summary>
+    /// <summary>Gets the path to the key file.</summary>
     public string Path { get; }
 
-    /// <summary>The cipher of the log and its snapshots. Pass it to <see cref="RaftDisk.Open"/>.</summary>
+    /// <summary>Gets the log and snapshot cipher to pass to <see cref="RaftDisk.Open"/>.</summary>
     public ILogCipher Cipher => _cipher;
 
-    /// <summary>Encrypts private keys while the manager is locked. Assign it to <see cref="CertificateDirectory.Protector"/>.</summary>
+    /// <summary>
+    /// Gets the protector that encrypts private keys while the manager is locked. Assign it to
+    /// <see cref="CertificateDirectory.Protector"/>.
+    /// </summary>
     public IKeyProtector Protector => _protector;
 
-    /// <summary>True if the next start needs the unlock key.</summary>
+    /// <summary>Gets whether the unlock key is required at the next startup.</summary>
     public bool IsLocked => _ring.IsLocked;
 
-    /// <summary>The unlock key that encrypts the file. Null if the manager is not locked.</summary>
+    /// <summary>Gets the unlock key that encrypts the file, or null if the manager is not locked.</summary>
     public UnlockKey? UnlockKey => _ring.UnlockKey;
 
-    /// <summary>The latest version of the cluster object whose unlock key was applied. 0 if none was applied yet.</summary>
+    /// <summary>Gets the cluster object version of the last applied unlock key, or 0 if none has been applied.</summary>
     public ulong Version => _ring.Version;
 
-    /// <summary>The ids of the data keys, newest first. The first key encrypts new data.</summary>
+    /// <summary>Gets the data key IDs, newest first. The first key encrypts new data.</summary>
     public IReadOnlyList<uint> KeyIds => [.. _ring.Keys.Select(static k => k.Id)];
 
-    /// <summary>
-    /// True if a change of the data key is in progress. If this is true after a start, call <see cref="RaftDisk.Rotate"/>.
-    /// </summary>
+    /// <summary>Gets whether a data key rotation is in progress. If this is true at startup, call <see cref="RaftDisk.Rotate"/>.</summary>
     public bool IsRotating => _ring.Keys.Count > 1;
 
-    /// <summary>Opens the keys of a manager. Creates them if the directory contains none.</summary>
-    /// <param name="directory">The state directory. Created if it does not exist.</param>
-    /// <param name="unlockKey">The unlock key, or null. It decrypts an existing file, or encrypts a new file. Ignored if the existing file
-    /// is not encrypted.</param>
-    /// <param name="files">The file system. Default: the file system of this machine.</param>
-    /// <param name="random">Creates keys. Default: the random number generator of the operating system.</param>
-    /// <returns>The keys. Dispose them after the log.</returns>
+    /// <summary>Opens a manager's keys, creating them if they do not exist.</summary>
+    /// <param name="directory">The state directory, which is created if necessary.</param>
+    /// <param name="unlockKey">
+    /// An optional unlock key, used to decrypt an existing file or encrypt a new one. Ignored if the existing file is not encrypted.
+    /// </param>
+    /// <param name="files">The file system, or null to use the local one.</param>
+    /// <param name="random">The random source for new keys, or null to use the operating system's.</param>
+    /// <returns>The keys. Dispose them only after the log has been closed.</returns>
     /// <exception cref="ManagerLockedException">The file is encrypted, and the unlock key is missing or wrong.</exception>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged, or has a newer format. The
-    /// message says what to do.</exception>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is corrupt or uses a newer format. The message explains how to recover.
+    /// </exception>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
     public static ManagerKeys Open(
         string directory,
@@ -96,7 +99,7 @@ public sealed class ManagerKeys : IDisposable
         files.CreateDirectory(directory);
         string path = System.IO.Path.Combine(directory, FileName);
 
-        // A crash can leave an incomplete temporary file. It was never used.
+        // Discard any partially written temporary file left by a crash.
         files.Delete(path + TemporarySuffix);
         if (Read(path, unlockKey, files) is { } found)
         {
@@ -108,14 +111,15 @@ public sealed class ManagerKeys : IDisposable
         return new ManagerKeys(path, ring, files, random, readOnly: false);
     }
 
-    /// <summary>Reads the keys of a manager without changing anything. For tools.</summary>
+    /// <summary>Opens a manager's keys in read-only mode, for use by tools.</summary>
     /// <param name="directory">The state directory.</param>
     /// <param name="unlockKey">The unlock key for a locked manager, or null.</param>
-    /// <param name="files">The file system. Default: the file system of this machine.</param>
-    /// <returns>The keys, which cannot be changed. Null if there are none.</returns>
+    /// <param name="files">The file system, or null to use the local one.</param>
+    /// <returns>The read-only keys, or null if there is no key file.</returns>
     /// <exception cref="ManagerLockedException">The file is encrypted, and the unlock key is missing or wrong.</exception>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged, or has a newer
-    /// format.</exception>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is corrupt or uses a newer format.
+    /// </exception>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
     public static ManagerKeys? Inspect(string directory, UnlockKey? unlockKey = null, IBlockFileSystem? files = null)
     {
@@ -128,11 +132,12 @@ public sealed class ManagerKeys : IDisposable
     }
 
     /// <summary>
-    /// Deletes the keys of a manager, for example after a demotion. First decrypt the private keys: call <see cref="SetUnlockKey"/> with
-    /// null, then <see cref="CertificateDirectory.Reprotect"/>. Also delete the log first, because nobody can read it without the keys.
+    /// Deletes a manager's keys, for example after a demotion. Before calling this method, decrypt the private keys (call
+    /// <see cref="SetUnlockKey"/> with null, then <see cref="CertificateDirectory.Reprotect"/>) and delete the log, which is unreadable
+    /// without the keys.
     /// </summary>
     /// <param name="directory">The state directory.</param>
-    /// <param name="files">The file system. Default: the file system of this machine.</param>
+    /// <param name="files">The file system, or null to use the local one.</param>
     /// <exception cref="LogIOException">A disk operation failed.</exception>
     public static void Remove(string directory, IBlockFileSystem? files = null)
     {
@@ -148,11 +153,12 @@ public sealed class ManagerKeys : IDisposable
     }
 
     /// <summary>
-    /// Starts a change of the data key. New data is encrypted with the new key. Then call <see cref="RaftDisk.Rotate"/> and
+    /// Starts a rotation, encrypting subsequent data with a new data key. Follow with <see cref="RaftDisk.Rotate"/> and
     /// <see cref="CertificateDirectory.Reprotect"/>.
     /// </summary>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.ResourceExhausted"/>: the file already contains 64 keys, because earlier
-    /// changes did not complete.</exception>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.ResourceExhausted"/>: the file already holds 64 keys because earlier rotations have not completed.
+    /// </exception>
     /// <exception cref="LogIOException">A disk operation failed. The old key stays in use.</exception>
     internal void Rotate()
     {
@@ -172,15 +178,16 @@ public sealed class ManagerKeys : IDisposable
     }
 
     /// <summary>
-    /// Applies the unlock key of the cluster: locks the manager, unlocks it, or changes the key. Each new unlock key also starts a change
-    /// of the data key, as <see cref="Rotate"/> does. A version that is older than the applied version has no effect.
+    /// Applies the cluster's unlock key, which locks, unlocks or rekeys the manager. A new unlock key also starts a data key rotation (see
+    /// <see cref="Rotate"/>). Versions older than the last one applied are ignored.
     /// </summary>
-    /// <param name="unlockKey">The unlock key of the cluster. Null if managers are not locked.</param>
+    /// <param name="unlockKey">The cluster's unlock key, or null if managers are not locked.</param>
     /// <param name="version">The version of the cluster object that contains the key.</param>
     /// <returns>True if the unlock key changed.</returns>
-    /// <exception cref="LogIOException">A disk operation failed. The file may be encrypted with the old or the new key. Call the method
-    /// again.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="LogIOException">
+    /// A disk operation failed, leaving the file encrypted with either the old or the new key. Retry the call.
+    /// </exception>
+    /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool SetUnlockKey(UnlockKey? unlockKey, ulong version)
     {
@@ -198,11 +205,11 @@ public sealed class ManagerKeys : IDisposable
     }
 
     /// <summary>
-    /// Completes a change of the data key: deletes the data keys that are no longer used. Call it with <see cref="RaftDisk.KeysInUse"/> of
-    /// the log. This class already knows which key encrypts the private keys. Keys that are newer than the oldest used key are kept.
+    /// Completes a rotation by deleting the data keys older than the oldest one in use. Pass the log's <see cref="RaftDisk.KeysInUse"/>;
+    /// the key that protects the private keys is included automatically.
     /// </summary>
-    /// <param name="inUse">The ids of the keys that the log uses.</param>
-    /// <returns>True if only one key is left, so that the change is complete.</returns>
+    /// <param name="inUse">The IDs of the keys used by the log.</param>
+    /// <returns>True if only one key remains, meaning the rotation is complete.</returns>
     /// <exception cref="LogIOException">A disk operation failed. No key was deleted.</exception>
     internal bool Retire(IReadOnlyCollection<uint> inUse)
     {
@@ -218,7 +225,7 @@ public sealed class ManagerKeys : IDisposable
         }
     }
 
-    /// <summary>Deletes the keys from memory. The cipher no longer works after this call.</summary>
+    /// <summary>Disposes the log cipher and its in-memory keys.</summary>
     public void Dispose() => _cipher.Dispose();
 
     private static KeyRing? Read(string path, UnlockKey? unlockKey, IBlockFileSystem files)
@@ -247,7 +254,7 @@ public sealed class ManagerKeys : IDisposable
         files.SyncDirectory(System.IO.Path.GetDirectoryName(path)!);
     }
 
-    // A new key must be durable before it encrypts data. An old key can be deleted from memory only after it was deleted from the file.
+    // Write the file first: a new key must be durable before it is used, and an old key must stay in memory until it is gone from the file.
     private void Save(KeyRing ring)
     {
         if (_readOnly)

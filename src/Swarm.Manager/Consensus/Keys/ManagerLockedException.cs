@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager;
 
-/// <summary>The keys of this manager are encrypted, and the unlock key is missing or wrong. No file is damaged.</summary>
+/// <summary>
+/// The exception that is thrown when a manager's keys are encrypted and the unlock key is missing or wrong. It does not indicate
+/// corruption.
+/// </summary>
 public sealed class ManagerLockedException : Exception
 {
-    /// <summary>Creates the exception.</summary>
+    /// <summary>Initializes a new instance for the specified key file.</summary>
     /// <param name="file">The path of the encrypted key file.</param>
-    /// <param name="isKeyWrong">True if a wrong key was given. False if no key was given.</param>
+    /// <param name="isKeyWrong">True if the wrong key was supplied; false if none was.</param>
     public ManagerLockedException(string file, bool isKeyWrong)
         : base(
             isKeyWrong
@@ -22,20 +25,20 @@ public sealed class ManagerLockedException : Exception
         IsKeyWrong = isKeyWrong;
     }
 
-    /// <summary>Creates the exception without a message.</summary>
+    /// <summary>Initializes a new instance with a default message.</summary>
     public ManagerLockedException() { }
 
-    /// <summary>Creates the exception with a message.</summary>
+    /// <summary>Initializes a new instance with the specified message.</summary>
     public ManagerLockedException(string message)
         : base(message) { }
 
-    /// <summary>Creates the exception with a message and a cause.</summary>
+    /// <summary>Initializes a new instance with the specified message and inner exception.</summary>
     public ManagerLockedException(string message, Exception innerException)
         : base(message, innerException) { }
 
-    /// <summary>The path of the encrypted key file.</summary>
+    /// <summary>Gets the path to the encrypted key file.</summary>
     public string File { get; } = "";
 
-    /// <summary>True if a wrong key was given. False if no key was given.</summary>
+    /// <summary>Gets whether the unlock key was wrong rather than missing.</summary>
     public bool IsKeyWrong { get; }
 }

@@ -9,8 +9,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Encrypts private keys of the node with keys that are derived from the data keys. So the unlock key encrypts only one file, and can be
-/// changed in one step. Format: version 1 (1 byte), id of the data key (4), nonce, text, tag.
+/// Encrypts the node's private keys with keys derived from the data keys, so that the unlock key protects a single file and can be changed
+/// atomically. Format: version 1 (1 byte), data key ID (4 bytes), nonce, ciphertext, tag.
 /// </summary>
 internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) : IKeyProtector
 {
@@ -18,9 +18,7 @@ internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) 
     private const int HeaderBytes = 5;
     private uint _usedKey;
 
-    /// <summary>
-    /// The id of the data key that encrypts the private keys that were last read or written. 0 if they are not encrypted.
-    /// </summary>
+    /// <summary>Gets the ID of the data key protecting the private keys last read or written, or 0 if they are unencrypted.</summary>
     internal uint UsedKey => Volatile.Read(ref _usedKey);
 
     private static ReadOnlySpan<byte> Purpose => "swarm node key, aes-256-gcm"u8;

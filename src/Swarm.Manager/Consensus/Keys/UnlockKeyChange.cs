@@ -7,9 +7,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The effect of <see cref="UnlockKeyWatch"/> on the keys of a manager.</summary>
+/// <summary>Describes a change that <see cref="UnlockKeyWatch"/> made to a manager's keys.</summary>
 /// <param name="WasLocked">True if the manager was locked before the change.</param>
-/// <param name="IsLocked">True if the manager is locked now. If it was not locked before, its private keys were stored without encryption.
-/// Then the manager should get a new certificate.</param>
+/// <param name="IsLocked">
+/// True if the manager is now locked. A newly locked manager should renew its certificate, because its private keys were previously stored
+/// unencrypted.
+/// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);

@@ -10,8 +10,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Applies the unlock key of the cluster to the keys of a manager (<see cref="ManagerKeys.SetUnlockKey"/>). It runs on every manager and
-/// processes committed changes. If a disk operation fails, it logs the error and tries again after ten seconds. Runs in its mailbox.
+/// Watches for committed changes to the cluster's unlock key and applies them with <see cref="ManagerKeys.SetUnlockKey"/>. Runs in a
+/// mailbox on every manager. Failed disk operations are logged and retried after ten seconds.
 /// </summary>
 internal sealed class UnlockKeyWatch : IAsyncDisposable
 {
@@ -28,13 +28,13 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
     private Task? _running;
 
     /// <summary>Creates the watch. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="feed">The committed changes of the store.</param>
-    /// <param name="keys">The keys of the manager.</param>
-    /// <param name="mailbox">Runs the work, including disk operations.</param>
+    /// <param name="feed">The store's feed of committed changes.</param>
+    /// <param name="keys">The manager's keys.</param>
+    /// <param name="mailbox">The mailbox that runs all work, including disk I/O.</param>
     /// <param name="changed">Called in the mailbox after a change. It must call <see cref="Swarm.Rpc.CertificateDirectory.Reprotect"/>
     /// and <see cref="Swarm.Raft.Storage.RaftDiskStorage.RotateSoon"/>. If the manager was not locked before, it must also renew the
     /// certificate.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <param name="logger">An optional logger for errors.</param>
     public UnlockKeyWatch(ChangeFeed feed, ManagerKeys keys, Mailbox mailbox, Action<UnlockKeyChange> changed, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(feed);
@@ -49,7 +49,7 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
     }
 
     /// <summary>Starts the watch.</summary>
-    /// <exception cref="InvalidOperationException">The watch was already started.</exception>
+    /// <exception cref="InvalidOperationException">The watch has already been started.</exception>
     public void Start()
     {
         if (_running is not null)
@@ -89,7 +89,7 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
                     last = item.View;
                 }
 
-                // Apply only the latest state. A key that was already replaced does not need to be written.
+                // Apply only the latest state; superseded keys do not need to be written.
                 Cluster? cluster = last?.All<Cluster>().FirstOrDefault();
                 if (cluster is not null && cluster != _applied)
                 {
@@ -135,10 +135,7 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
     }
 }
 
-/// <summary>
-/// Log messages of the manager keys. Event ids and names are part of the public contract: you can add events, but do not change existing
-/// events.
-/// </summary>
+/// <summary>Log messages for manager keys. Event IDs and names are part of the public contract, so existing ones must not change.</summary>
 internal static partial class KeysLog
 {
     [LoggerMessage(

@@ -4,11 +4,11 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Runs a check of the other managers periodically. It pauses while this manager leads a group without other members. Thread-safe.
+/// Runs a periodic check on the other managers, pausing while this manager is the leader and sole member. This type is thread-safe.
 /// </summary>
 /// <param name="consensus">The Raft node and its members.</param>
-/// <param name="mailbox">Runs the check. Also provides the clock.</param>
-/// <param name="check">The check. It also runs once before each pause.</param>
+/// <param name="mailbox">The mailbox that runs the check and provides the clock.</param>
+/// <param name="check">The check to run. It runs one last time when the timer pauses.</param>
 internal sealed class GroupTimer(ManagerConsensus consensus, Mailbox mailbox, Action check) : IDisposable
 {
     private ITimer? _timer;

@@ -5,41 +5,47 @@ using Swarm.Core;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Adds managers to the cluster and removes them. Works only on the leader. Thread-safe.</summary>
+/// <summary>Adds and removes managers. Operations succeed only on the leader. Implementations are thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IManagerMembership
 {
     /// <summary>
-    /// Adds the manager of a node to the Raft group, or changes its address. The manager must respond at the address. A repeated call
-    /// returns the same member and changes nothing. The new member counts for the majority after it has received the log.
+    /// Adds a node's manager to the Raft group or updates its address. The manager must be reachable at that address. The call is
+    /// idempotent. A new member counts toward quorum once it has caught up with the log.
     /// </summary>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
     /// <param name="address">The address of the manager's remote API, as HOST:PORT.</param>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotLeader"/>: call the leader instead.
-    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the desired role of the node is not manager, or the manager does not respond at the
-    /// address. <see cref="SwarmErrorCode.DeadlineExceeded"/>: the manager did not respond at the address in time. It can be busy, so call
-    /// again. <see cref="SwarmErrorCode.OutcomeUnknown"/>: this manager lost the leadership during the call. Call again.
-    /// <see cref="SwarmErrorCode.Unavailable"/>: the Raft node of this manager has stopped.</exception>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.NotLeader"/>: call the leader instead. <see cref="SwarmErrorCode.FailedPrecondition"/>: the node's desired
+    /// role is not manager, or it is unreachable at the address. <see cref="SwarmErrorCode.DeadlineExceeded"/>: the joining manager timed
+    /// out and may be busy; retry. <see cref="SwarmErrorCode.OutcomeUnknown"/>: leadership was lost during the call; retry.
+    /// <see cref="SwarmErrorCode.Unavailable"/>: the local Raft node has stopped.
+    /// </exception>
     Task<RaftMember> AddAsync(string nodeId, string address);
 
     /// <summary>
-    /// Removes a member permanently. If the member is the leader, it transfers the leadership first. Then call the new leader.
+    /// Permanently removes a member. If the member is the leader, it transfers leadership and the call must be retried on the new leader.
     /// </summary>
-    /// <param name="id">The Raft id of the member. If no such member exists, the call succeeds.</param>
-    /// <param name="force">True to remove the member even if too few of the remaining members are reachable. Then the cluster has no leader
-    /// until enough of them are reachable again.</param>
-    /// <returns>Completes when the member is removed.</returns>
-    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotLeader"/>: call the leader instead. This also happens after a transfer
-    /// of leadership. <see cref="SwarmErrorCode.FailedPrecondition"/>: the member is the last one, or too few of the remaining members are
-    /// reachable.</exception>
+    /// <param name="id">The member's Raft ID. Unknown IDs are ignored.</param>
+    /// <param name="force">
+    /// True to remove the member even if doing so breaks quorum, leaving the cluster without a leader until enough members are reachable
+    /// again.
+    /// </param>
+    /// <returns>A task that completes when the member has been removed.</returns>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.NotLeader"/>: this manager is not the leader or has just transferred leadership.
+    /// <see cref="SwarmErrorCode.FailedPrecondition"/>: this is the last member, or removing it would break quorum.
+    /// </exception>
     Task RemoveAsync(ulong id, bool force = false);
 
     /// <summary>
-    /// Transfers leadership to the reachable voter with the most up-to-date log, unless that voter stops or is demoted. Before the transfer,
-    /// this manager stops accepting commands and waits until the entries in flight are committed. If the transfer takes longer than two election timeouts, this manager stops
-    /// leading, and the members elect a new leader.
+    /// Transfers leadership to the most up-to-date reachable voter that is not stopping or being demoted. This manager first stops
+    /// accepting commands and waits for in-flight entries to commit. If the transfer takes more than two election timeouts, it steps down
+    /// and a normal election follows.
     /// </summary>
-    /// <returns>Completes when this manager is no longer the leader. True if the transfer succeeded in time. False if no other voter is
-    /// reachable, or if this manager was not the leader.</returns>
+    /// <returns>
+    /// True once leadership has been handed over; false if the transfer timed out, no eligible voter is reachable or leadership was lost in
+    /// the meantime.
+    /// </returns>
     Task<bool> TransferLeadershipAsync();
 }

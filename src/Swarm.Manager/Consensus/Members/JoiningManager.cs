@@ -10,8 +10,8 @@ using Swarm.Rpc;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// Joins this node to the managers of a cluster. The leader calls the new manager back before it adds the manager, so the new manager must
-/// already serve <see cref="Services"/>. Thread-safe.
+/// Joins this node to a cluster as a manager. The leader calls back before admitting it, so the node must already be serving
+/// <see cref="Services"/>. This type is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class JoiningManager : IAsyncDisposable
@@ -23,7 +23,7 @@ public sealed class JoiningManager : IAsyncDisposable
 
     /// <summary>Creates a joining manager. Serve its <see cref="Services"/>, then call <see cref="JoinAsync"/>.</summary>
     /// <param name="connector">Connects to other managers with this node's certificate.</param>
-    /// <param name="mailbox">Runs the work. Also provides the clock.</param>
+    /// <param name="mailbox">The mailbox that runs the work and provides the clock.</param>
     public JoiningManager(IRpcConnector connector, Mailbox mailbox)
     {
         ArgumentNullException.ThrowIfNull(connector);
@@ -44,33 +44,30 @@ public sealed class JoiningManager : IAsyncDisposable
         ];
     }
 
-    /// <summary>Gets the options of the future manager, whose features can veto the join.</summary>
+    /// <summary>Gets the options for the new manager, whose features can veto the join.</summary>
     public SwarmManagerOptions Options { get; init; } = new();
 
-    /// <summary>Gets the bytes available to this process, or null if unknown.</summary>
+    /// <summary>Gets the memory available to this process in bytes, or null if unknown.</summary>
     public long? MemoryLimit { get; init; }
 
-    /// <summary>The gRPC services that other managers call during the join.</summary>
+    /// <summary>Gets the gRPC services that other managers call during the join.</summary>
     public IReadOnlyList<ServerServiceDefinition> Services { get; }
 
     /// <summary>
-    /// Gets whether the leader may have added this manager: a call of <see cref="JoinAsync"/> succeeded, or its result is unknown. Then
-    /// keep the certificate of this node. With a new certificate, the next attempt would add a second member, and the first one would
-    /// remain.
+    /// Gets whether a call to <see cref="JoinAsync"/> succeeded or had an unknown outcome. If so, keep the node's certificate: retrying
+    /// with a new one would add a second member and orphan the first.
     /// </summary>
     public bool MayHaveJoined => _mayHaveJoined;
 
-    /// <summary>
-    /// Joins the cluster as a manager. Also gets the unlock key if managers are locked. A repeated call returns the same result.
-    /// </summary>
-    /// <param name="nodeId">The id of this node.</param>
+    /// <summary>Joins the cluster as a manager and fetches the unlock key if managers are locked. The call is idempotent.</summary>
+    /// <param name="nodeId">This node's ID.</param>
     /// <param name="manager">The address of any manager, as HOST:PORT. That manager forwards the call to the leader.</param>
-    /// <param name="ownAddress">The address at which other managers reach this manager, as HOST:PORT.</param>
-    /// <param name="timeout">The timeout of each of the two calls.</param>
+    /// <param name="ownAddress">This manager's advertised address, as HOST:PORT.</param>
+    /// <param name="timeout">The timeout for each RPC.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns><c>Joined</c> contains the members and the Raft id of this manager. <c>Key</c> is the unlock key, or null if managers are
     /// not locked. <c>Version</c> is the version of the cluster object that contained the key.</returns>
-    /// <exception cref="SwarmException">The manager rejected the request, or did not respond. The message contains the reason.</exception>
+    /// <exception cref="SwarmException">The manager rejected the request or did not respond.</exception>
     public async Task<(JoinResponse Joined, UnlockKey? Key, ulong Version)> JoinAsync(
         string nodeId,
         string manager,
@@ -83,8 +80,8 @@ public sealed class JoiningManager : IAsyncDisposable
         bool isJoining = false;
         try
         {
-            // Get the key before joining. If there are SwarmKit managers, this manager counts as a voter after the join, although it is not
-            // running yet. So the cluster may have no majority, and no leader that could return the key.
+            // Fetch the key before joining. With SwarmKit managers present, this manager becomes a voter before it is running, which can
+            // break quorum and leave no leader to return the key.
             GetUnlockKeyResponse key = await new CA.CAClient(connection.Invoker).GetUnlockKeyAsync(
                 new GetUnlockKeyRequest(),
                 CreateCallOptions(timeout, cancellationToken)
@@ -114,8 +111,8 @@ public sealed class JoiningManager : IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _transport.DisposeAsync();
 
-    // Our managers send the exact error code. A manager that stops during the call responds with Unavailable, but the leader may have added
-    // this manager. SwarmKit managers only send a status code.
+    // Native managers send an exact error code; SwarmKit sends only a gRPC status. Unavailable is not a rejection: a manager that stops
+    // mid-call returns it even if the leader added this member.
     private static bool IsRejection(RpcException error) =>
         RpcErrors.WasNotSent(error)
         || (
@@ -130,7 +127,7 @@ public sealed class JoiningManager : IAsyncDisposable
                         or StatusCode.Unimplemented
         );
 
-    // A leader of SwarmKit adds each node that has the certificate of a manager. A demoted node has it until its next renewal.
+    // A SwarmKit leader admits any node with a manager certificate, which a demoted node keeps until its next renewal.
     private static async Task RequirePromotionAsync(IRpcConnection connection, string nodeId, CallOptions options)
     {
         GetNodeResponse own = await new Control.ControlClient(connection.Invoker).GetNodeAsync(new() { NodeId = nodeId }, options);

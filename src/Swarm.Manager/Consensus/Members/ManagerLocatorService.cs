@@ -10,12 +10,12 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service with which managers exchange their addresses. It works without a leader, so managers find each other again after all of
-/// them got new addresses. Thread-safe.
+/// The gRPC service that managers use to exchange addresses. It needs no leader, so managers can find each other even after all their
+/// addresses have changed. This type is thread-safe.
 /// </summary>
 /// <param name="members">The members of the Raft group.</param>
-/// <param name="raftId">The Raft id of this manager.</param>
-/// <param name="address">The address at which other managers reach this manager, as HOST:PORT.</param>
+/// <param name="raftId">This manager's Raft ID.</param>
+/// <param name="address">This manager's advertised address, as HOST:PORT.</param>
 internal sealed class ManagerLocatorService(RaftMemberTable members, ulong raftId, string address) : ManagerLocator.ManagerLocatorBase
 {
     /// <inheritdoc/>
@@ -24,7 +24,7 @@ internal sealed class ManagerLocatorService(RaftMemberTable members, ulong raftI
     {
         ArgumentNullException.ThrowIfNull(request);
 
-        // A demoted manager learns only that it was removed.
+        // Tell a demoted manager that it was removed, without disclosing the other members.
         if (context.GetCaller().Role == CallerRole.Worker && members.FindByNode(context.GetCaller().NodeId) is null)
         {
             return members.IsRemoved(request.RaftId)

@@ -14,21 +14,20 @@ using Swarm.Store.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Adds managers to the Raft group and removes them. It makes one change at a time. It rejects a change if less than a majority of the
-/// remaining members would be reachable (Raft thesis §4, and <c>MembershipRules</c> in Swarm.Raft). Works only on the leader. Thread-safe.
+/// Adds and removes Raft members on the leader, one change at a time. A change is rejected if it would leave no reachable quorum (see Raft
+/// thesis §4 and <c>MembershipRules</c> in Swarm.Raft). This type is thread-safe.
 /// </summary>
 /// <remarks>
-/// A new manager starts as a learner: it receives the log, but it does not count for the majority (Raft thesis §4.2.1). So the cluster
-/// continues if the new manager crashes while it joins. <see cref="RoleManager"/> lets it vote later. A manager becomes a learner again
-/// before it is removed. SwarmKit managers do not support learners. If one of the managers is a SwarmKit manager, the new manager can vote
-/// immediately.
+/// A new manager joins as a learner, which receives the log but does not count toward quorum (Raft thesis §4.2.1), so a crash while joining
+/// cannot stall the cluster. <see cref="RoleManager"/> later promotes it to voter. A manager reverts to learner before it is removed.
+/// SwarmKit does not support learners, so in a mixed cluster new managers vote immediately.
 /// </remarks>
 internal sealed class ManagerMembership : IManagerMembership
 {
-    /// <summary>The error message if the last manager would be removed.</summary>
+    /// <summary>The error message for an attempt to remove the last manager.</summary>
     internal const string LastManager = "the last manager cannot be removed from the cluster";
 
-    // A learner can vote if it lacks at most this number of committed entries.
+    // How many committed entries a learner may lag behind and still be promoted to voter.
     private const ulong MaxMissingEntries = 1000;
 
     private const string NoQuorum =
@@ -43,14 +42,13 @@ internal sealed class ManagerMembership : IManagerMembership
     private readonly SeededRandom _random;
     private Task _lastChange = Task.CompletedTask;
 
-    /// <summary>Creates the membership service of a manager.</summary>
-    /// <param name="writer">The writer of the store. Membership changes use the same queue, so that object versions are equal to log
-    /// indexes.</param>
-    /// <param name="node">The Raft node of this manager.</param>
+    /// <summary>Initializes a new instance.</summary>
+    /// <param name="writer">The store writer. Membership changes go through its queue so that object versions match log indexes.</param>
+    /// <param name="node">The local Raft node.</param>
     /// <param name="members">The members of the Raft group.</param>
-    /// <param name="connector">Connects to new managers, to check their address.</param>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="seed">Seed for the Raft ids of new members.</param>
+    /// <param name="connector">Connects to new managers to verify their addresses.</param>
+    /// <param name="mailbox">The mailbox that runs membership changes.</param>
+    /// <param name="seed">The seed for generating Raft IDs.</param>
     public ManagerMembership(
         StoreWriter writer,
         RaftNode node,
@@ -73,10 +71,12 @@ internal sealed class ManagerMembership : IManagerMembership
         _random = new SeededRandom(seed);
     }
 
-    /// <summary>The nodes of the managers that cannot vote yet.</summary>
+    /// <summary>Gets the node IDs of managers that cannot vote yet.</summary>
     internal IReadOnlyList<string> Learners => [.. _node.Members.Learners.Select(id => _members.Find(id)?.NodeId).OfType<string>()];
 
-    /// <summary>Called after a new manager replaced a member that can never return. The text is the id of the new manager's node.</summary>
+    /// <summary>
+    /// Gets the callback invoked when a new manager replaces a permanently lost member. It receives the old member and the new node ID.
+    /// </summary>
     internal Action<RaftMember, string> Replaced { get; init; } = static (_, _) => { };
 
     public Task<RaftMember> AddAsync(string nodeId, string address) =>
@@ -86,8 +86,8 @@ internal sealed class ManagerMembership : IManagerMembership
             RaftMember? known = _members.FindByNode(nodeId);
             if (known is not null && await HasLostLogAsync(known, address))
             {
-                // The member lost its vote and the entries that it acknowledged. With its old id, it could vote twice, or committed entries
-                // could be lost. So it gets a new id.
+                // The member has forgotten its vote and the entries it acknowledged. Give it a new ID, since reusing the old one risks
+                // double voting or losing committed entries.
                 await AppendAsync("raft.remove", RaftMemberTable.CreateRemoval(known));
                 known = null;
             }
@@ -119,7 +119,7 @@ internal sealed class ManagerMembership : IManagerMembership
 
         if (node.Role != NodeRole.Manager)
         {
-            // The node still has its old manager certificate. When it gets its worker certificate, it stops its manager part.
+            // The node still holds its old manager certificate and will shut down its manager when the worker certificate arrives.
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
                 $"node {nodeId} was demoted and promoted again. It must first renew its certificate"
@@ -141,7 +141,7 @@ internal sealed class ManagerMembership : IManagerMembership
         bool isNative = await _probe.IsNativeAsync(nodeId, address);
         if (!isNative && Learners is [string joining, ..])
         {
-            // If a SwarmKit manager becomes the leader, it never lets a learner vote.
+            // A SwarmKit leader would never promote the pending learner to voter.
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
                 $"node {joining} is still becoming a manager. Try again when it runs, or first run 'swarmctl node demote {joining}'"
@@ -164,7 +164,7 @@ internal sealed class ManagerMembership : IManagerMembership
         await AppendAsync("raft.add", new ConfChange(type, id, member.ToByteArray()));
         if (isNative)
         {
-            // Otherwise, the next new manager could vote immediately, because this one could be a SwarmKit manager.
+            // Record the kind now. Otherwise this member might be taken for SwarmKit, and the next one would skip the learner stage.
             _members.SetKind(id, RaftPeerKind.Native);
         }
 
@@ -203,9 +203,9 @@ internal sealed class ManagerMembership : IManagerMembership
 
         if (isVoter && keepsQuorum && AreOthersNative())
         {
-            // The leader can crash before the others know that this change is committed. Then the next leader needs the vote of this member.
-            // A learner can still give it. A removed member deletes its log, and a group of two would never have a leader again.
-            // Without a majority afterwards, the group could not commit a second change. So a forced removal is one change.
+            // Demote to learner first. If the leader crashes before the others learn of the commit, the next election needs this member's
+            // vote. A learner can still cast it, but a removed member deletes its log, leaving a two-member group permanently leaderless. A
+            // forced removal that breaks quorum skips this step, since a second change could not commit.
             await AppendAsync("raft.learner", new ConfChange(ConfChangeType.AddLearnerNode, id, member.ToByteArray()));
         }
 
@@ -213,8 +213,8 @@ internal sealed class ManagerMembership : IManagerMembership
         return true;
     }
 
-    /// <summary>Lets a new manager vote, if it is running and has received the log.</summary>
-    /// <returns>True if the manager can vote now, or is no longer a member. False if it is not ready yet.</returns>
+    /// <summary>Promotes a learner to voter if it is running and has caught up with the log.</summary>
+    /// <returns>True if the manager is now a voter or no longer a member; false if it is not ready yet.</returns>
     internal Task<bool> TryAddVoteAsync(string nodeId) =>
         RunExclusiveAsync(async () =>
         {
@@ -239,7 +239,7 @@ internal sealed class ManagerMembership : IManagerMembership
     // SwarmKit managers do not support learners.
     private bool AreOthersNative() => _members.All.All(m => m.RaftId == _node.Id || _members.Find(m.RaftId)?.Kind == RaftPeerKind.Native);
 
-    // A manager that responded in the last election timeout can have lost its disk since then. So it must also store a new entry.
+    // A recently active manager may since have lost its disk, so also require a quorum to persist a new entry.
     private async Task<bool> KeepsQuorumAsync(RaftStatus status, ConfChangeType change, RaftMember changed)
     {
         ulong[] voters = MembershipRules.VotersAfter(status, change, changed.RaftId);
@@ -248,7 +248,7 @@ internal sealed class ManagerMembership : IManagerMembership
             return false;
         }
 
-        // This entry changes nothing. If this manager no longer leads afterwards, the change itself fails with the right error.
+        // Append a no-op entry. If leadership is lost meanwhile, let the real change fail with the appropriate error.
         ulong entry = await AppendAsync("raft.update", new ConfChange(ConfChangeType.UpdateNode, changed.RaftId, changed.ToByteArray()));
         return await _node.IsStoredByQuorumAsync(voters, entry) || !_writer.IsLeading;
     }
@@ -315,8 +315,8 @@ internal sealed class ManagerMembership : IManagerMembership
         }
     }
 
-    // A machine that lost its state directory joins as a new node at its former address. Its former member can never return, but would count
-    // for the majority. A machine that is only off can have lost its address to another one, so its node must be down for some time.
+    // A machine that lost its state directory rejoins as a new node at the same address, leaving a dead member that still counts toward
+    // quorum. Remove that member only once its node is DOWN, since it may just be offline with its address reassigned.
     private async Task RemoveFormerAsync(string nodeId, string address, bool isNative)
     {
         if (_members.All.FirstOrDefault(m => m.Addr == address && m.NodeId != nodeId) is not { } former)
@@ -347,9 +347,9 @@ internal sealed class ManagerMembership : IManagerMembership
         Replaced(former, nodeId);
     }
 
-    // Checks whether a known member has lost its log. The member responds at the given address, which can be new. With only two voters, the
-    // leader could not commit the removal of the other voter without its vote. Both voters also have all committed entries. So the member
-    // keeps its id in that case. Among our managers, each voter has had a log, also if this leader has never heard of it.
+    // Checks whether a known member, possibly at a new address, has lost its log. With only two voters the member keeps its ID: its removal
+    // could not commit without it, and the leader has every committed entry. In an all-native group every voter has had a log, even if this
+    // leader has never heard from it.
     private async Task<bool> HasLostLogAsync(RaftMember member, string address)
     {
         RaftStatus status = await _node.GetStatusAsync();
@@ -365,7 +365,7 @@ internal sealed class ManagerMembership : IManagerMembership
 
     private ulong NewId()
     {
-        // Like SwarmKit, use 63 random bits. Never use 0, or the id of a current or removed member.
+        // Like SwarmKit, use 63 random bits, avoiding 0 and the IDs of current or removed members.
         while (true)
         {
             ulong id = (_random.NextUInt64() >> 1) + 1;

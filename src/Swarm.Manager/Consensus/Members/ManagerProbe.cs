@@ -7,15 +7,15 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Calls a manager that wants to join, at the address that it reported.</summary>
+/// <summary>Probes a joining manager at its advertised address.</summary>
 /// <remarks>
-/// The connection requires the node's own id. Several machines can share one address, for example behind NAT. Then another manager could respond
-/// at this address, and the group would get a member that no other member can reach.
+/// The connection verifies the node ID because machines can share an address, for example behind NAT. Otherwise a different manager could
+/// answer, and the group would gain an unreachable member.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
 {
-    /// <summary>The maximum time to reach a manager at an address, as in SwarmKit.</summary>
+    /// <summary>The timeout for reaching a manager, as in SwarmKit.</summary>
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(2);
@@ -23,7 +23,7 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
     private DateTime Deadline => time.GetUtcNow().UtcDateTime + Timeout;
 
     /// <summary>Checks that the manager is reachable and ready. Returns false for a SwarmKit manager.</summary>
-    /// <exception cref="SwarmException">The manager is not reachable, or not ready.</exception>
+    /// <exception cref="SwarmException">The manager is unreachable or not ready.</exception>
     internal async Task<bool> IsNativeAsync(string nodeId, string address)
     {
         await using IRpcConnection connection = connector.Connect(address, nodeId);
@@ -55,7 +55,7 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
-            // A busy machine can respond late. The new manager tries again if it receives this code.
+            // The machine may just be busy. This error code makes the joining manager retry.
             throw new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
                 $"the new manager did not respond at {address} within {Timeout.TotalSeconds:0.###} s. "
@@ -74,7 +74,9 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         }
     }
 
-    /// <summary>Returns whether a node responds at an address within a short time. A machine that is off must not delay the caller for long.</summary>
+    /// <summary>
+    /// Returns whether a node responds at an address, using a short timeout so that an offline machine does not hold up the caller.
+    /// </summary>
     public async Task<bool> RespondsAsync(string nodeId, string address, CancellationToken cancellationToken)
     {
         await using IRpcConnection connection = connector.Connect(address, nodeId);
@@ -94,7 +96,7 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         }
     }
 
-    /// <summary>Returns whether a manager says that it cannot vote, because it repairs its log.</summary>
+    /// <summary>Returns whether a manager reports that it cannot vote because it is repairing its log.</summary>
     internal async Task<bool> IsRepairingAsync(string nodeId, string address)
     {
         await using IRpcConnection connection = connector.Connect(address, nodeId);
@@ -130,7 +132,7 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
         }
     }
 
-    /// <summary>Returns whether the manager of a member responds, but does not know its own Raft id.</summary>
+    /// <summary>Returns whether a member responds but does not recognize its Raft ID, meaning it has lost its log.</summary>
     internal async Task<bool> HasNoLogAsync(RaftMember member, string address)
     {
         await using IRpcConnection connection = connector.Connect(address, member.NodeId);

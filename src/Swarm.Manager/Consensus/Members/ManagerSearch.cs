@@ -11,14 +11,14 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Searches for other managers while this manager has no leader. A leader does the same while it receives nothing from a member. The search
-/// calls all known addresses. Each manager that responds stores the address of this manager, and returns the addresses that it knows. It
-/// also reports whether this manager still belongs to the Raft group. Runs in its mailbox.
+/// Searches for other managers while there is no leader or, on the leader, while a member is unresponsive. Every known address is tried.
+/// Each manager that responds records this manager's address, returns the addresses it knows, and reports whether this manager is still a
+/// member. All work runs in the mailbox.
 /// </summary>
 /// <param name="consensus">The Raft node and its members.</param>
-/// <param name="address">The address at which other managers reach this manager, as HOST:PORT.</param>
-/// <param name="mailbox">Runs the work. Also provides the clock.</param>
-/// <param name="logger">Receives a message for each manager that was found at a new address.</param>
+/// <param name="address">This manager's advertised address, as HOST:PORT.</param>
+/// <param name="mailbox">The mailbox that runs the search and provides the clock.</param>
+/// <param name="logger">Logs each manager found at a new address.</param>
 internal sealed class ManagerSearch(ManagerConsensus consensus, string address, Mailbox mailbox, ILogger logger) : IAsyncDisposable
 {
     /// <summary>The maximum number of addresses to call in one round.</summary>
@@ -27,7 +27,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     // A normal election takes less time than this.
     private const int ElectionTimeouts = 2;
 
-    // A member can be off for days. The cluster works without it.
+    // Search infrequently: a member may be offline for days, and the cluster works without it.
     private static readonly TimeSpan MemberSearchInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MinLeaderSearchInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxLeaderSearchInterval = TimeSpan.FromSeconds(5);
@@ -40,10 +40,10 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private ExponentialBackoff? _leaderSearch;
     private Task _searching = Task.CompletedTask;
 
-    /// <summary>Gets the function that checks whether the node of this manager must become a worker.</summary>
+    /// <summary>Gets a callback that returns whether this node is being demoted to worker.</summary>
     public Func<bool> IsDemoted { get; init; } = static () => false;
 
-    /// <summary>Starts to check whether the managers reach each other.</summary>
+    /// <summary>Starts monitoring connectivity between the managers.</summary>
     public void Start()
     {
         _timer = new GroupTimer(consensus, mailbox, Check);
@@ -73,7 +73,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     {
         bool hasLeader = consensus.Node.Leader != 0;
 
-        // The leader sends nothing to a member that it has removed. Until this manager learns of that, its sessions get no changes.
+        // The leader sends nothing to a removed member, so ask. Until this manager learns of its removal, its sessions receive no updates.
         if (hasLeader && consensus.Node.Leader != consensus.RaftId && IsDemoted())
         {
             await SearchAsync();
@@ -105,7 +105,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         }
     }
 
-    // After a new address of this leader, a member can receive its messages, but sends the responses to the old address.
+    // If the leader's address has changed, a member may still receive its messages but reply to the old address.
     private async Task<bool> HasLostMemberAsync()
     {
         try
@@ -129,7 +129,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
                 .Members.All.Where(m => m.RaftId != consensus.RaftId)
                 .Select(m => consensus.Members.Find(m.RaftId)?.Address ?? "");
 
-            // Start all calls before the first result. An unreachable address must not delay the others.
+            // Call all addresses concurrently so that an unreachable one does not delay the rest.
             Task<IReadOnlyList<string>>[] calls =
             [
                 .. members
@@ -154,12 +154,12 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         }
         catch (Exception e)
         {
-            // The application can replace FindManagers, so any error is possible. The next round tries again.
+            // FindManagers can be application code and may throw anything. Retry in the next round.
             ConsensusLog.ManagersNotFound(logger, e.Message);
         }
     }
 
-    // Returns the addresses that the manager at this address knows. Empty if no manager responds there.
+    // Returns the addresses known to the remote manager, or an empty list if it does not respond.
     private async Task<IReadOnlyList<string>> ExchangeAsync(string at)
     {
         try
@@ -196,7 +196,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     {
         RaftMemberTable members = consensus.Members;
 
-        // All managers that this manager knows can have been replaced. So this report also counts from an unknown manager.
+        // Accept this even from an unknown manager, since all the known ones may have been replaced.
         if (response.RemovedByQuorum)
         {
             members.ReportRemovedByQuorum();

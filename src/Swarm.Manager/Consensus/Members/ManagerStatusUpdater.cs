@@ -11,8 +11,8 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Updates the manager status list from the Raft group: the members and the leader. On the leader, it also updates which members are
-/// reachable. Without a leader, each manager finds this out itself. Runs in its mailbox.
+/// Keeps the manager status list in sync with Raft membership and leadership. Reachability is tracked by the leader, or probed by each
+/// manager when there is none. All work runs in the mailbox.
 /// </summary>
 internal sealed class ManagerStatusUpdater : IAsyncDisposable
 {
@@ -48,7 +48,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     /// <inheritdoc cref="QuorumMonitor.Advice"/>
     public string QuorumAdvice => _quorum.Advice;
 
-    /// <summary>Gets the monitor that shares these checks. A detour proves that the cluster has a quorum.</summary>
+    /// <summary>Gets the detour monitor to run with each check. An active detour means the cluster still has quorum.</summary>
     public DetourMonitor? Detours { get; init; }
 
     public void Start()
@@ -108,14 +108,14 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
             _isChecking = false;
         }
 
-        // A change during this check can be the last one before the timer pauses.
+        // Recheck if something changed in the meantime, since the timer may be about to pause.
         if (_isCheckDue)
         {
             _mailbox.Post(CheckAsync);
         }
     }
 
-    // Operators stop the next manager as soon as all managers are reachable. So a manager that cannot vote yet must not look like the others.
+    // Do not report a learner as reachable: operators take "all reachable" to mean that it is safe to stop another manager.
     private Reachability GetReachability(RaftMember member, bool isLearner, RaftStatus? status)
     {
         bool isReachable =

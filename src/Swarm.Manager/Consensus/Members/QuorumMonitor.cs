@@ -9,10 +9,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Logs a warning if the cluster has no leader because too few managers are reachable. Call it in one mailbox.</summary>
+/// <summary>
+/// Logs a warning when the cluster has no leader because too few managers are reachable. Must be called from a single mailbox.
+/// </summary>
 internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writer, Mailbox mailbox, ILogger logger)
 {
-    // A normal election takes less time than this. It needs no warning.
+    // Long enough that a normal election does not trigger a warning.
     private const int ElectionTimeouts = 3;
 
     private static readonly TimeSpan RemovalTime = TimeSpan.FromSeconds(20);
@@ -23,17 +25,17 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
     private bool _isChecking;
     private bool _isStopped;
 
-    /// <summary>Names the managers that are missing for a leader, and says what to do. Empty if there is a leader, or until a check has found them.</summary>
+    /// <summary>Gets recovery advice naming the missing managers, or an empty string if no quorum loss has been detected.</summary>
     public string Advice => _advice;
 
-    /// <summary>Checks whether the last check did not reach a member. False if there is a leader.</summary>
+    /// <summary>Returns whether the last check failed to reach a member. Always false while there is a leader.</summary>
     public bool IsUnreachable(ulong raftId) => _unreachable.Contains(raftId);
 
-    /// <summary>A check that is running logs nothing after this call, because a manager that stops reaches no other manager.</summary>
+    /// <summary>Suppresses the warning from any check in progress, since a stopping manager cannot reach its peers.</summary>
     public void Stop() => _isStopped = true;
 
-    /// <summary>Checks whether there is a leader. If there was no leader for some time, it checks which members are reachable.</summary>
-    /// <param name="hasLeader">True if this manager is the leader, or knows the leader.</param>
+    /// <summary>Tracks whether there is a leader, and probes the members once there has been none for a while.</summary>
+    /// <param name="hasLeader">True if this manager is the leader or knows which manager is.</param>
     public void Check(bool hasLeader) => mailbox.Observe(CheckAsync(hasLeader));
 
     private async Task CheckAsync(bool hasLeader)
@@ -67,8 +69,8 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         var repairing = new List<RaftMember>();
         foreach ((RaftMember member, Task<bool> check) in members.Zip(checks))
         {
-            // A removed manager also finds no leader, although the other managers are running. They reject it, so they are reachable.
-            // If they were a quorum, it would have stopped soon.
+            // A removed manager also sees no leader, but the peers rejecting it are running. Count them as reachable for a grace period: if
+            // they form a quorum, this manager is about to stop.
             if (!await check && !(consensus.Members.HasReportedRemoval(member.RaftId) && now - since < RemovalTime))
             {
                 unreachable.Add(member);
@@ -100,7 +102,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
                 $"The log of {string.Join(", ", repairing.Select(GetName))} was damaged, and only a quorum of the other managers can repair it. ";
         }
 
-        // A manager that reaches nobody cannot know on which side the fault is.
+        // A fully isolated manager cannot tell whether the fault is local or remote.
         string missing = string.Join(", ", unreachable.Select(GetName));
         if (managers > 2 && unreachable.Count == managers - 1)
         {
@@ -122,7 +124,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
             : consensus.Members.Find(member.RaftId) is { Kind: RaftPeerKind.Native } peer
                 && await new ManagerProbe(consensus.Connector, mailbox.Time).IsRepairingAsync(member.NodeId, peer.Address);
 
-    // A new host can have the address of a lost manager.
+    // Verify the node ID too, since a new host may have taken over a lost manager's address.
     private async Task<bool> IsReachableAsync(RaftMember member) =>
         await consensus.Transport.IsHealthyAsync(member.RaftId)
         && consensus.Members.Find(member.RaftId) is { } peer

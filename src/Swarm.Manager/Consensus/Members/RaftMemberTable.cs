@@ -7,9 +7,9 @@ using Swarm.Raft;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// The members of the Raft group. The table is part of the replicated state and changes with committed membership changes and snapshots. It
-/// keeps the ids of removed members forever, because these ids must not be used again. The software of each member, and addresses that
-/// members reported while there was no leader, are local data of this manager. Thread-safe.
+/// Tracks the members of the Raft group as replicated state, updated from committed membership changes and snapshots. Removed IDs are kept
+/// forever to prevent reuse. Each member's implementation and any addresses reported while there was no leader are tracked locally only.
+/// This type is thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RaftMemberTable : IRaftPeerResolver
@@ -17,25 +17,25 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ulong, RaftMember> _members = [];
 
-    // Removed id → whether a majority agreed to the removal, as far as this manager knows.
+    // Maps each removed ID to whether a quorum is known to have agreed to the removal.
     private readonly SortedDictionary<ulong, bool> _removed = [];
     private readonly SortedDictionary<ulong, RaftPeerKind> _kinds = [];
     private readonly SortedDictionary<ulong, string> _reportedAddresses = [];
     private readonly SortedDictionary<ulong, RaftMember> _reportedManagers = [];
     private readonly Dictionary<ulong, bool> _removalReports = [];
 
-    /// <summary>Raised after a member or its data changed. Handlers must return immediately.</summary>
+    /// <summary>Occurs when a member is added, updated or removed. Handlers must not block.</summary>
     public event EventHandler? Changed;
 
     /// <summary>
-    /// Raised when this member was removed. If a majority agreed to the removal, the report of one other member is enough. Otherwise a
-    /// majority of the other members must report it, because a single member may have formed a new cluster after a loss of the majority.
+    /// Occurs when this member learns that it has been removed. One report is enough if a quorum agreed to the removal. Otherwise, a
+    /// majority of the other members must report it, since a single member may have forced a new cluster after losing quorum.
     /// </summary>
     public event EventHandler? Removed;
 
     /// <summary>
-    /// True if a majority of the other members has reported that the node of this manager was removed from the cluster. False if only the
-    /// manager was removed from the Raft group.
+    /// Gets whether a majority of the other members have reported that this node was removed from the cluster, not just from the Raft
+    /// group.
     /// </summary>
     public bool IsNodeRemoved
     {
@@ -48,7 +48,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <summary>The members, ordered by Raft id. Do not change them.</summary>
+    /// <summary>Gets the members, ordered by Raft ID. Do not modify them.</summary>
     public IReadOnlyList<RaftMember> All
     {
         get
@@ -60,7 +60,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <summary>The software of each member, as far as it is known. Save it for the next start.</summary>
+    /// <summary>Gets the implementation each member is known to run, to be persisted across restarts.</summary>
     internal IReadOnlyDictionary<ulong, RaftPeerKind> Kinds
     {
         get
@@ -72,7 +72,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <summary>The Raft ids of removed members. These ids must not be used again.</summary>
+    /// <summary>Gets the Raft IDs of removed members, which must never be reused.</summary>
     internal IReadOnlyList<ulong> RemovedIds
     {
         get
@@ -84,7 +84,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <summary>Gets a member. Null if it is not known.</summary>
+    /// <summary>Returns the specified member, or null if it is unknown.</summary>
     public RaftPeer? Find(ulong id)
     {
         lock (_gate)
@@ -99,10 +99,10 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>
-    /// Uses an address that a member reported about itself, until the log contains another address for this member. So the members can
-    /// elect a leader after they all got new addresses. Does nothing if the member does not exist.
+    /// Uses a member's self-reported address until the log records a newer one, so that a leader can be elected even after every address
+    /// has changed. Unknown members are ignored.
     /// </summary>
-    /// <param name="id">The Raft id of the member.</param>
+    /// <param name="id">The member's Raft ID.</param>
     /// <param name="address">The address, as HOST:PORT.</param>
     internal void ReportAddress(ulong id, string address)
     {
@@ -128,11 +128,11 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>
-    /// Stores the address of a manager that is not in the log of this member yet. Example: the leader joined after this new member. This
-    /// member needs the address to respond to the leader, and it receives the log only after its response.
+    /// Records the address of a manager that is not yet in the local log, such as a leader that joined after this member. The address is
+    /// needed to reply to that leader, which sends the log only after getting a reply.
     /// </summary>
-    /// <param name="id">The Raft id of the manager.</param>
-    /// <param name="nodeId">The node in the certificate of the manager. Only its last report is used.</param>
+    /// <param name="id">The manager's Raft ID.</param>
+    /// <param name="nodeId">The node ID from the manager's certificate. Only the latest report per node is kept.</param>
     /// <param name="address">The address, as HOST:PORT.</param>
     internal void ReportManager(ulong id, string nodeId, string address)
     {
@@ -159,8 +159,8 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         Changed?.Invoke(this, EventArgs.Empty);
     }
 
-    /// <summary>Finds the member of a node.</summary>
-    /// <returns>The member. Null if the node is not a member.</returns>
+    /// <summary>Finds a member by node ID.</summary>
+    /// <returns>The member, or null if the node is not a member.</returns>
     public RaftMember? FindByNode(string nodeId) => All.FirstOrDefault(member => member.NodeId == nodeId);
 
     /// <summary>Gets whether a member was removed from the group.</summary>
@@ -188,7 +188,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         Changed?.Invoke(this, EventArgs.Empty);
     }
 
-    /// <summary>Records that another member says that this member was removed.</summary>
+    /// <summary>Records a peer's report that this member has been removed.</summary>
     public void ReportRemoved(ulong by, bool withNode)
     {
         lock (_gate)
@@ -203,8 +203,8 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         Removed?.Invoke(this, EventArgs.Empty);
     }
 
-    /// <summary>Corrects an earlier <see cref="ReportRemoved"/>: the other member says that this member belongs to the group.</summary>
-    /// <param name="by">The Raft id of the other member.</param>
+    /// <summary>Retracts an earlier <see cref="ReportRemoved"/> after the peer confirms that this member is in the group.</summary>
+    /// <param name="by">The peer's Raft ID.</param>
     internal void ReportMember(ulong by)
     {
         lock (_gate)
@@ -213,9 +213,9 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <summary>Replaces all members, for example with the members of a snapshot or of a join response.</summary>
+    /// <summary>Replaces all members, for example from a snapshot or join response.</summary>
     /// <param name="members">The new members.</param>
-    /// <param name="removed">Raft ids that must not be used again. An id is listed twice if a majority agreed to its removal.</param>
+    /// <param name="removed">Raft IDs that must not be reused. An ID appears twice if a quorum agreed to its removal.</param>
     internal void Reset(IEnumerable<RaftMember> members, IEnumerable<ulong> removed)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -239,7 +239,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         Changed?.Invoke(this, EventArgs.Empty);
     }
 
-    /// <summary>Reads the membership change of a log entry. Managers change only one member in each entry.</summary>
+    /// <summary>Decodes the membership change in a log entry. Managers change only one member per entry.</summary>
     internal static ConfChange ReadChange(in LogEntry entry)
     {
         if (entry.Type == EntryType.ConfChange)
@@ -252,15 +252,14 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>
-    /// Creates the change that removes a member. Its context shows that a leader proposed it, so a majority agreed. If a new cluster is
-    /// forced, the log gets removals without a context, and no other member agreed. The context is the removed member, because SwarmKit checks
-    /// that each context is a member.
+    /// Creates a change that removes a member. A non-empty context marks the removal as agreed by a quorum, unlike those written when a new
+    /// cluster is forced. The context holds the removed member because SwarmKit requires every context to be a member.
     /// </summary>
     internal static ConfChange CreateRemoval(RaftMember member) => new(ConfChangeType.RemoveNode, member.RaftId, member.ToByteArray());
 
     /// <summary>
-    /// Returns whether a majority agreed to the removal of a member. Also false if this manager does not know it, because it got the removal
-    /// from a SwarmKit manager.
+    /// Returns whether a quorum is known to have agreed to a member's removal. Removals received from SwarmKit lack this information and
+    /// return false.
     /// </summary>
     internal bool IsRemovedByQuorum(ulong id)
     {
@@ -279,11 +278,11 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <summary>Processes the report of another member that a majority removed this member. One such report is enough.</summary>
+    /// <summary>Handles a peer's report that a quorum has removed this member. A single report is enough.</summary>
     internal void ReportRemovedByQuorum() => Removed?.Invoke(this, EventArgs.Empty);
 
     /// <summary>Applies a committed membership change.</summary>
-    /// <exception cref="InvalidProtocolBufferException">The data of the member is invalid. The table is unchanged.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The member data is invalid. The table is left unchanged.</exception>
     internal void Apply(ConfChange change)
     {
         switch (change.Type)
@@ -332,13 +331,13 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     {
         lock (_gate)
         {
-            // SwarmKit's format has no field for the kind of a removal. SwarmKit ignores a repeated id.
+            // SwarmKit's format has no flag for quorum-agreed removals, so list those IDs twice. SwarmKit ignores duplicates.
             IEnumerable<ulong> byQuorum = _removed.Where(static r => r.Value).Select(static r => r.Key);
             return new ClusterSnapshot { Members = { _members.Values }, Removed = { _removed.Keys, byQuorum } };
         }
     }
 
-    // Call this method under the lock. An address that changed in the log is newer than a reported address.
+    // The caller must hold the lock. An address change in the log supersedes a self-reported address.
     private void Store(RaftMember member, RaftMember? before)
     {
         if (before?.Addr != member.Addr)
@@ -350,7 +349,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         _members[member.RaftId] = WithoutStatus(member);
     }
 
-    // True for a majority of the members except this member.
+    // True if the reports come from a majority of the other members.
     private bool IsQuorum(IEnumerable<KeyValuePair<ulong, bool>> reports) =>
         2 * reports.Count(s => _members.ContainsKey(s.Key)) > _members.Count - 1;
 

@@ -9,8 +9,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The gRPC service with which managers join and leave the Raft group. It runs on the leader, and other managers forward calls to the
-/// leader. Thread-safe.
+/// The gRPC service that managers call to join or leave the Raft group. It runs on the leader; followers forward calls to it. This type is
+/// thread-safe.
 /// </summary>
 /// <param name="membership">Makes the membership changes.</param>
 /// <param name="members">The members of the Raft group.</param>
@@ -25,8 +25,7 @@ internal sealed class RaftMembershipService(ManagerMembership membership, RaftMe
     {
         ArgumentNullException.ThrowIfNull(request);
 
-        // Use the identity of the original caller. With the identity of the manager that forwarded the call, two nodes would become one
-        // member.
+        // Use the original caller's identity, not the forwarding manager's, or two nodes would map to one member.
         ICallerIdentity caller = context.GetCaller();
         RaftMember member = await membership.AddAsync(caller.NodeId, ResolveAnyAddress(request.Addr, caller.RemoteAddress));
         var response = new JoinResponse { RaftId = member.RaftId };
@@ -56,7 +55,7 @@ internal sealed class RaftMembershipService(ManagerMembership membership, RaftMe
         return new LeaveResponse();
     }
 
-    /// <summary>Replaces an "any address" host, such as 0.0.0.0, with the address of the caller.</summary>
+    /// <summary>Replaces a wildcard host such as 0.0.0.0 with the caller's address.</summary>
     private static string ResolveAnyAddress(string address, string callerAddress)
     {
         int colon = address.LastIndexOf(':');

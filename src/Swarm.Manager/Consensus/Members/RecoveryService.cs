@@ -6,10 +6,12 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service with which an operator lets this manager continue alone, after the loss of the quorum. Thread-safe.</summary>
-/// <param name="manager">The parts of this manager.</param>
-/// <param name="group">Knows whether the quorum is lost.</param>
-/// <param name="forceNewCluster">Starts the manager again as the only member. It returns immediately.</param>
+/// <summary>
+/// The gRPC service that lets an operator recover from quorum loss by making this manager the only member. This type is thread-safe.
+/// </summary>
+/// <param name="manager">The manager's shared components.</param>
+/// <param name="group">Reports whether quorum has been lost.</param>
+/// <param name="forceNewCluster">Restarts the manager as the only member, without blocking.</param>
 internal sealed class RecoveryService(ManagerContext manager, ManagerGroup group, Action forceNewCluster) : Recovery.RecoveryBase
 {
     public override Task<ForceNewClusterResponse> ForceNewCluster(ForceNewClusterRequest request, ServerCallContext context)

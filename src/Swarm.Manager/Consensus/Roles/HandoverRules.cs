@@ -10,16 +10,16 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 namespace Swarm.Manager.Internal;
 
 /// <summary>
-/// What a peer concludes from the nodes of its cluster: whether it must wait before it stops, and whether the platform may stop another host.
-/// <see cref="ManagerCountMachine"/> makes the changes for which these rules wait. Pure.
+/// Pure functions that decide whether a peer must wait before stopping and whether the hosting platform may stop another host.
+/// <see cref="ManagerCountMachine"/> makes the role changes being waited for.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class HandoverRules
 {
-    /// <summary>Checks whether the leader will demote a stopping manager whose state directory lasts.</summary>
-    /// <param name="state">The state of this manager.</param>
-    /// <param name="nodeId">The node of this manager.</param>
-    /// <param name="wanted">The number of managers that the cluster keeps.</param>
+    /// <summary>Determines whether the leader will demote a stopping manager that has a persistent state directory.</summary>
+    /// <param name="state">This manager's view of the store.</param>
+    /// <param name="nodeId">This manager's node ID.</param>
+    /// <param name="wanted">The desired manager count.</param>
     public static bool WillPassOnVote(IStoreReader state, string nodeId, int wanted)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -28,11 +28,11 @@ public static class HandoverRules
             || state.All<Node>().Any(ManagerCandidates.IsCandidate);
     }
 
-    /// <summary>Finds the reason why the platform must not stop another host yet, after a node has joined.</summary>
-    /// <param name="nodes">All nodes, with the status of the managers.</param>
-    /// <param name="nodeId">The new node.</param>
-    /// <param name="wanted">The number of managers that the cluster keeps.</param>
-    /// <returns>The reason in one line. Empty if the node is ready.</returns>
+    /// <summary>Checks whether the hosting platform can safely stop another host after a node has joined.</summary>
+    /// <param name="nodes">All nodes, including their manager status.</param>
+    /// <param name="nodeId">The new node's ID.</param>
+    /// <param name="wanted">The desired manager count.</param>
+    /// <returns>A one-line reason to wait, or an empty string if the node is ready.</returns>
     public static string FindReadinessProblem(IReadOnlyList<Node> nodes, string nodeId, int wanted)
     {
         if (nodes.FirstOrDefault(node => node.Id == nodeId) is not { Status.State: NodeState.Ready } own)
@@ -63,17 +63,17 @@ public static class HandoverRules
         return managers < target ? $"the cluster has only {managers} of {target} managers yet" : "";
     }
 
-    /// <summary>Gets the number of managers for a number of nodes. It is odd.</summary>
+    /// <summary>Gets the target manager count for the available nodes, rounded down to an odd number.</summary>
     public static int GetTarget(int wanted, int nodes)
     {
         int possible = Math.Min(wanted, nodes);
         return possible % 2 == 0 ? possible - 1 : possible;
     }
 
-    /// <summary>Checks whether the cluster survives as many failures with one manager less.</summary>
+    /// <summary>Determines whether a manager can be spared because the count is even or higher than desired.</summary>
     internal static bool IsSurplus(int managers, int wanted) => managers > wanted || managers % 2 == 0;
 
-    // A manager with a lasting directory can be off for a long time. That must not keep other hosts out of service.
+    // A manager with persistent state may be offline for a long time, which must not keep other hosts from becoming ready.
     private static string? FindChange(Node node)
     {
         if (!ManagerCandidates.IsManager(node))

@@ -8,27 +8,27 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The indexes of <see cref="ManagerCountMachine"/> for one leadership term. With them, a check reads all nodes only to choose a manager,
-/// or after the managers or their sites have changed. Not thread-safe.
+/// Indexes nodes for <see cref="ManagerCountMachine"/> during one leadership term, so that a full scan is needed only to choose a manager
+/// or after the managers or their sites change. This type is not thread-safe.
 /// </summary>
 internal sealed class ManagerCandidates
 {
     private readonly Func<string, bool> _isPaused;
 
-    // The ids of the nodes that can become managers, and of those among them that have a better site than a manager.
+    // IDs of the nodes eligible for promotion, and the subset that is better placed than a current manager.
     private readonly SortedSet<string> _usable = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _better = new(StringComparer.Ordinal);
 
-    // The ids of the nodes by ManagerSite.GetMachine, and the machines that can have a replaced worker.
+    // Node IDs grouped by ManagerSite.GetMachine, and the machines still to be checked for a replaced worker.
     private readonly Dictionary<string, List<string>> _machines = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _unchecked = new(StringComparer.Ordinal);
 
     private string[]? _managerIds;
     private ManagerSite[] _sites = [];
 
-    /// <summary>Reads all nodes.</summary>
+    /// <summary>Builds the index from all nodes.</summary>
     /// <param name="view">The current state.</param>
-    /// <param name="isPaused">Checks whether the node with an id must not be promoted now.</param>
+    /// <param name="isPaused">Returns whether promotion is temporarily blocked for a node ID.</param>
     public ManagerCandidates(IStoreReader view, Func<string, bool> isPaused)
     {
         View = view;
@@ -39,21 +39,23 @@ internal sealed class ManagerCandidates
         }
     }
 
-    /// <summary>The current state. Call <see cref="OnNodeChanged"/> for each node that differs from the former state.</summary>
+    /// <summary>Gets or sets the current state. After setting it, call <see cref="OnNodeChanged"/> for each changed node.</summary>
     public IStoreReader View { get; set; }
 
-    /// <summary>True if a candidate has a better site than a manager.</summary>
+    /// <summary>Gets whether any candidate is better placed than a current manager.</summary>
     public bool HasBetter => _better.Any(id => !_isPaused(id));
 
     public static bool IsManager(Node? node) => node?.Spec?.DesiredRole == NodeRole.Manager;
 
-    /// <summary>Checks whether a node is a present worker that offers to become a manager.</summary>
+    /// <summary>Determines whether a node is a ready worker that has opted in to promotion.</summary>
     public static bool IsCandidate(Node? node) =>
         node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
         && node.Spec.Availability != NodeSpec.Types.Availability.Drain
         && ManagerSite.GetOfferedAddress(node).Length > 0;
 
-    /// <summary>Processes the change of a node. The old node is null for a new node, and the new node is null after a removal.</summary>
+    /// <summary>
+    /// Updates the index after a node changes. The old value is null for an addition, and the new value is null for a removal.
+    /// </summary>
     public void OnNodeChanged(Node? old, Node? node)
     {
         _managerIds = IsManager(old) == IsManager(node) ? _managerIds : null;
@@ -61,14 +63,14 @@ internal sealed class ManagerCandidates
         UpdateCandidate((node ?? old)!.Id, node);
     }
 
-    /// <summary>Gets the nodes with the desired role of a manager, in the order of the store.</summary>
+    /// <summary>Gets the nodes whose desired role is manager, in store order.</summary>
     public Node[] GetManagers()
     {
         _managerIds ??= [.. View.All<Node>().Where(IsManager).Select(static n => n.Id)];
         return Array.ConvertAll(_managerIds, id => View.Get<Node>(id)!);
     }
 
-    /// <summary>Sets the sites of the managers. Call it before you use the candidates.</summary>
+    /// <summary>Sets the current managers' sites. Call this before querying candidates.</summary>
     public void SetSites(ManagerSite[] sites)
     {
         if (sites.Length == _sites.Length && sites.Zip(_sites).All(static pair => pair.First.IsSameAs(pair.Second)))
@@ -86,7 +88,7 @@ internal sealed class ManagerCandidates
     /// <summary>Counts the candidates, up to a maximum.</summary>
     public int Count(int max) => _usable.Where(id => !_isPaused(id)).Take(max).Count();
 
-    /// <summary>Reads all candidates, or only those with a better site than a manager, in the order of the store.</summary>
+    /// <summary>Returns the candidates in store order, optionally only those better placed than a current manager.</summary>
     public ManagerSite[] Read(bool onlyBetter) =>
         [
             .. View.All<Node>()
@@ -94,7 +96,7 @@ internal sealed class ManagerCandidates
                 .Select(static n => new ManagerSite(n, ManagerSite.GetOfferedAddress(n))),
         ];
 
-    /// <summary>Finds the node as which the machine of a DOWN node has joined again.</summary>
+    /// <summary>Finds the node that replaced a DOWN node when its machine rejoined.</summary>
     public Node? FindSuccessor(Node node) =>
         node.Status?.State != NodeState.Down
             ? null
@@ -103,7 +105,7 @@ internal sealed class ManagerCandidates
                     next.Status?.State == NodeState.Ready && ManagerSite.IsSuccessor(node, next, ManagerCountMachine.ChangeDelay)
                 );
 
-    /// <summary>Finds a worker that has a successor.</summary>
+    /// <summary>Finds a worker whose machine has rejoined as a different node.</summary>
     public Node? FindReplacedWorker()
     {
         while (_unchecked.Min is { } machine)

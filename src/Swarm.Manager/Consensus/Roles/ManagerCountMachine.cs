@@ -12,48 +12,50 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that keeps the number of managers. It changes only the desired role of nodes, as an operator does.
-/// <see cref="RoleChangeMachine"/> then changes the Raft group. Consensus/README.md explains the order of the rules. Not thread-safe.
+/// A deterministic state machine that maintains the desired manager count. Like an operator, it changes only desired roles;
+/// <see cref="RoleChangeMachine"/> then updates the Raft group. See Consensus/README.md for rule precedence. This type is not thread-safe.
 /// </summary>
-/// <param name="wanted">The number of managers, if there are enough nodes. It is odd.</param>
-/// <param name="ownNodeId">The node of this manager.</param>
+/// <param name="wanted">The desired manager count, which must be odd.</param>
+/// <param name="ownNodeId">This manager's node ID.</param>
 internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeaderMachine
 {
-    /// <summary>The time before a manager is replaced, or a healthy manager is demoted. It is longer than the restart of a machine.</summary>
+    /// <summary>How long to wait before replacing a manager or demoting a healthy one. Long enough to ride out a reboot.</summary>
     public static readonly TimeSpan ChangeDelay = TimeSpan.FromMinutes(5);
 
-    /// <summary>The time in which a promoted node must become a member. After that, it has more time to receive the log.</summary>
+    /// <summary>How long a promoted node has to join the Raft group. It then gets additional time to catch up with the log.</summary>
     public static readonly TimeSpan JoinTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>The time in which a demoted node is not promoted, so that it can leave. It doubles with each failed promotion.</summary>
+    /// <summary>
+    /// The cooldown that lets a demoted node leave the group before it can be promoted again. It doubles with each failed promotion.
+    /// </summary>
     public static readonly TimeSpan DemotionPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time before an ephemeral manager that is not reachable is replaced. If its host has ended, it never returns.</summary>
+    /// <summary>How long to wait before replacing an unreachable ephemeral manager, which never returns once its host has exited.</summary>
     public static readonly TimeSpan EphemeralDelay = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time after which an ephemeral manager that stops is demoted, also if it has no successor that can vote.</summary>
+    /// <summary>How long a stopping ephemeral manager waits for a voting successor before it is demoted anyway.</summary>
     public static readonly TimeSpan SuccessorWait = TimeSpan.FromSeconds(10);
 
     private const int MaxDoublings = 6;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    // A new leader needs this time to learn which members respond, and the nodes need it to open their sessions again.
+    // Gives a new leader time to learn which members are reachable, and nodes time to reopen their sessions.
     private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(2);
 
-    // An ephemeral manager for which there is no successor can still return from a partition during this time.
+    // Grace period for an ephemeral manager with no successor to return from a partition.
     private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
 
-    // A new leader does not report too few nodes during this time, because the nodes of a new cluster are still joining.
+    // Delays a new leader's too-few-nodes warning, since nodes may still be joining a new cluster.
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(15);
 
-    // The time for which a node must stay READY before it replaces a newer node of its machine.
+    // How long a node must stay READY before it replaces a newer node on the same machine.
     private static readonly TimeSpan ReturnWait = TimeSpan.FromMinutes(1);
 
-    // If a timer is later than this, the leader was paused. It does not know who was reachable in that time.
+    // A timer that fires later than this means the leader was suspended and cannot know who was reachable meanwhile.
     private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(10);
 
-    // All four have the node id as key.
+    // All four are keyed by node ID.
     private readonly TimerQueue<string> _pauses = new();
     private readonly Dictionary<string, int> _failedPromotions = new(StringComparer.Ordinal);
     private Dictionary<string, DateTimeOffset> _awaySince = [];
@@ -62,7 +64,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     private IReadOnlyList<ManagerMember> _members = [];
     private ManagerChange? _inFlight;
 
-    // The time since which all managers are healthy, but there are too many, or another node has a better site.
+    // When the managers, all healthy, were first found to be too many or not ideally placed.
     private DateTimeOffset? _improvableSince;
     private string _choiceOfOperator = "";
     private int _reportedCount;
@@ -73,7 +75,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     // Null unless this manager is the leader.
     private ManagerCandidates? _candidates;
 
-    /// <summary>Gets the time before a manager that is not reachable is replaced.</summary>
+    /// <summary>Gets how long to wait before replacing an unreachable manager.</summary>
     public TimeSpan ReplacementDelay { get; init; } = ChangeDelay;
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
@@ -99,7 +101,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         RestartDelays();
     }
 
-    // Followers also note demotions: a leader that is demoted transfers its leadership to one of them.
+    // Followers track demotions too, because a demoted leader hands leadership to one of them.
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
         _candidates?.View = view;
@@ -119,7 +121,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             }
         }
 
-        // The platform kills a stopping host after some seconds.
+        // Act now: the platform kills a stopping host within seconds.
         if (isUrgent)
         {
             Check(now);
@@ -136,7 +138,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     }
 
     /// <summary>Processes the result of a change.</summary>
-    /// <param name="isApplied">True if the change is committed.</param>
+    /// <param name="isApplied">True if the change was committed.</param>
     public void OnWritten(ManagerChange change, bool isApplied, DateTimeOffset now)
     {
         if (!ReferenceEquals(change, _inFlight))
@@ -181,7 +183,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         }
         else if (old.Status?.State == NodeState.Down && node.Status?.State != NodeState.Down)
         {
-            // The node has started again, perhaps with corrected options.
+            // The node has restarted, possibly with corrected options.
             _pauses.Cancel(node.Id);
         }
     }
@@ -235,7 +237,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             .Where(n => n.IsHandingOver() && IsHealthy(FindMember(n)))
             .ToDictionary(static n => n.Id, n => _stoppingSince.GetValueOrDefault(n.Id, now), StringComparer.Ordinal);
 
-        // The wait before a removal must not include a time in which the older node was not READY.
+        // Restart the removal delay if the older node stops being READY.
         if (_replacedId is not null && _candidates.FindReplacedWorker()?.Id != _replacedId)
         {
             _replacedId = null;
@@ -256,7 +258,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         NextTimer = isIdle ? null : now + CheckInterval;
     }
 
-    // Only the status list of a leader says who is reachable.
+    // Only the leader's status list has reliable reachability.
     private bool CanChange() => _inFlight is null && _members.Any(m => m.IsLeader && m.NodeId == ownNodeId) && HasQuorum(_members);
 
     private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
@@ -268,7 +270,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         Node[] lost = Array.FindAll(managers, n => FindSuccessor(n) is not null || GetTimeAway(n, now) >= GetMaxTimeAway(n, isUrgent));
         if (leaving.Length > 0)
         {
-            // A recovery can leave only a member whose demotion had begun.
+            // After a recovery, the only remaining member may be one that was being demoted.
             return lost.Length > 0 || _members.Count == 1 ? CancelBlockedDemotion(candidates, leaving) : null;
         }
 
@@ -292,8 +294,8 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         candidates.SetSites(sites);
         int available = candidates.Count(max: wanted);
 
-        // A lost manager counts for the majority but never votes, so its demotion comes first. Without another node, a single lost manager
-        // stays: the remaining number would be even, and the manager can still return.
+        // Demote lost managers first, since they count toward quorum but never vote. A single lost manager with no replacement is kept: it
+        // may still return, and removing it would leave an even count.
         if (Array.Find(lost, n => FindSuccessor(n) is not null) is { } replaced)
         {
             return new(ManagerChangeKind.Demote, replaced, DescribeSuccessor(FindSuccessor(replaced)!));
@@ -301,7 +303,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
         bool isSurplus = HandoverRules.IsSurplus(managers.Length, wanted);
 
-        // If all others stop, the cluster continues only if this manager returns.
+        // If all the others are stopping, the cluster survives only if this manager returns.
         bool isLastOne = available == 0 && managers.Except(stopping).ToArray() is [var only] && !only.IsHandingOver();
         if (
             !isLastOne
@@ -313,13 +315,13 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             return new(ManagerChangeKind.Demote, first, $"it was not reachable for {time} or more");
         }
 
-        // The successor votes first, so the cluster survives the loss of a manager at each moment.
+        // Promote the successor first so that the cluster can tolerate a manager failure throughout the handover.
         if (stopping.Length > 0 && available > 0 && managers.Length <= wanted)
         {
             return Promote(candidates, sites, missing: 1, $"it replaces {stopping[0].Description?.Hostname}, whose host stops");
         }
 
-        // All nodes learn the address of the successor first. Otherwise, they could know only managers that have gone.
+        // Give all nodes time to learn the successor's address, or they might know only managers that have left.
         if (isSurplus && DemoteStopping(stopping.Where(n => now - _stoppingSince[n.Id] >= ShortDelay)) is { } handover)
         {
             return handover;
@@ -351,7 +353,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
     private bool IsJoining(Node manager) => FindMember(manager) is not { IsLearner: false };
 
-    // Null if the manager works.
+    // Returns null if the manager is healthy.
     private TimeSpan? GetTimeAway(Node manager, DateTimeOffset now) =>
         _awaySince.TryGetValue(manager.Id, out DateTimeOffset since) ? now - since : null;
 
@@ -378,20 +380,20 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
     private bool WillNotReturn(Node manager, DateTimeOffset now) => manager.IsEphemeral() && GetTimeAway(manager, now) >= LastDelay;
 
-    // If all managers stop, the leader is the last one. So no further change of leader delays them.
+    // Demote the leader last, so that stopping all managers is not delayed by extra elections.
     private ManagerChange? DemoteStopping(IEnumerable<Node> stopping) =>
         stopping.OrderBy(n => n.Id == ownNodeId).FirstOrDefault(n => HasQuorum([.. _members.Where(m => m.NodeId != n.Id)])) is { } node
             ? new(ManagerChangeKind.HandOver, node, "its host stops")
             : null;
 
-    // If the target needs a node whose promotion has failed before, try that node first. Another failure then leaves an odd number.
+    // If reaching the target requires a node whose promotion failed before, try it first so that another failure leaves an odd count.
     private ManagerChange Promote(ManagerCandidates candidates, ManagerSite[] sites, int missing, string reason)
     {
         _improvableSince = null;
         ManagerSite[] all = candidates.Read(onlyBetter: false);
         bool needsRetry = all.Count(c => !HasFailed(c)) < missing;
 
-        // A rollout replaces the newest host last.
+        // Prefer the newest ephemeral host, since a rollout replaces it last.
         Node best = all.Where(c => HasFailed(c) == needsRetry)
             .OrderByDescending(static c => c.Node.IsEphemeral() ? c.Node.Meta?.CreatedAt.ToTime() : null)
             .MinBy(c => Rank(c, sites))!
@@ -413,13 +415,13 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             return null;
         }
 
-        // An older node can be READY only because its heartbeats are not yet missed, while the newer one has a short problem.
+        // The older node may look READY only because its heartbeat has not timed out yet, while the newer one is briefly down.
         Node next = candidates.FindSuccessor(former)!;
         bool isNextNewer = next.Meta?.CreatedAt.ToTime() > former.Meta?.CreatedAt.ToTime();
         return isNextNewer || now - _replacedSince >= ReturnWait ? new(ManagerChangeKind.Remove, former, DescribeSuccessor(next)) : null;
     }
 
-    // Another manager was lost during the demotion, and the majority now needs the leaving member.
+    // Cancels a demotion if another manager has since been lost and the departing member is needed for quorum.
     private ManagerChange? CancelBlockedDemotion(ManagerCandidates candidates, ManagerMember[] leaving)
     {
         ManagerMember? needed = Array.Find(leaving, member => IsHealthy(member) && !HasQuorum([.. _members.Except([member])]));
@@ -428,7 +430,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             : null;
     }
 
-    // A manager moves in two steps: first the promotion, then the demotion. Each move lowers the overlap, so the moves end.
+    // Rebalancing promotes first and demotes afterward. Each move reduces the overlap, so the process converges.
     private ManagerChange Improve(ManagerSite[] managers, ManagerCandidates candidates, int target)
     {
         if (managers.Length > target)
@@ -467,24 +469,24 @@ internal enum ManagerChangeKind
     Promote,
     Demote,
 
-    /// <summary>The demotion of a manager whose host stops.</summary>
+    /// <summary>Demotes a manager whose host is stopping.</summary>
     HandOver,
     CancelPromotion,
     CancelDemotion,
     Remove,
 }
 
-/// <summary>An output of <see cref="ManagerCountMachine"/>: change a node, then report the result.</summary>
+/// <summary>A node change requested by <see cref="ManagerCountMachine"/>. The result must be reported back to it.</summary>
 /// <param name="Node">The node at the time of the decision.</param>
 /// <param name="Reason">The reason, for the log.</param>
 internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string Reason) : MachineOutput
 {
-    /// <summary>The nodes with the desired role of a manager at the time of the decision.</summary>
+    /// <summary>Gets the IDs of the nodes whose desired role was manager when the decision was made.</summary>
     public IReadOnlyList<string> Managers { get; init; } = [];
 
-    /// <summary>Writes the change, with the rules of the control API.</summary>
-    /// <returns>False if the node or the managers have changed since the decision. Then nothing is written.</returns>
-    /// <exception cref="SwarmException">A rule rejects the change.</exception>
+    /// <summary>Applies the change, subject to the control API's validation rules.</summary>
+    /// <returns>False, with nothing written, if the node or the managers have changed since the decision.</returns>
+    /// <exception cref="SwarmException">The change failed validation.</exception>
     public bool TryApply(IStoreTransaction tx, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
     {
         if (
@@ -510,5 +512,5 @@ internal sealed record ManagerChange(ManagerChangeKind Kind, Node Node, string R
     }
 }
 
-/// <summary>An output of <see cref="ManagerCountMachine"/>: log that too few nodes can be managers.</summary>
+/// <summary>A request from <see cref="ManagerCountMachine"/> to log that too few nodes are eligible to be managers.</summary>
 internal sealed record TooFewManagers(int Count, int Wanted) : MachineOutput;

@@ -6,9 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Keeps the number of managers while this manager is the leader. <see cref="ManagerCountMachine"/> decides. Thread-safe.
-/// </summary>
+/// <summary>Runs <see cref="ManagerCountMachine"/> on the leader to maintain the desired manager count. This type is thread-safe.</summary>
 internal sealed class ManagerCountRunner : IStartable
 {
     private readonly ManagerCountMachine _machine;
@@ -18,14 +16,14 @@ internal sealed class ManagerCountRunner : IStartable
     private readonly ILogger _logger;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="wanted">The number of managers.</param>
-    /// <param name="replacementDelay">The time before a manager that is not reachable is replaced.</param>
-    /// <param name="nodeId">The node of this manager.</param>
-    /// <param name="writer">The writer of the store.</param>
+    /// <param name="wanted">The desired manager count.</param>
+    /// <param name="replacementDelay">How long to wait before replacing an unreachable manager.</param>
+    /// <param name="nodeId">This manager's node ID.</param>
+    /// <param name="writer">The store writer.</param>
     /// <param name="statuses">The managers and their status.</param>
     /// <param name="issuer">Reads the certificates of removed nodes.</param>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="logger">Receives each change with its reason.</param>
+    /// <param name="mailbox">The mailbox that runs the state machine.</param>
+    /// <param name="logger">Logs each change and its reason.</param>
     public ManagerCountRunner(
         int wanted,
         TimeSpan replacementDelay,

@@ -6,14 +6,14 @@ using Swarm.Core;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The machine and the zone of a manager, or of a node that can become a manager.</summary>
-/// <param name="address">The address of its manager, as HOST:PORT.</param>
+/// <summary>The failure domain (machine and zone) of a manager or manager candidate.</summary>
+/// <param name="address">The node's manager address, as HOST:PORT.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ManagerSite(Node node, string address)
 {
     /// <summary>
-    /// The engine label of a node that the leader may promote by itself. The value is the address that the node would advertise as a
-    /// manager. Its port is 0 if the node selects a port later.
+    /// The engine label that opts a node in to automatic promotion. Its value is the address the node would advertise as a manager, with
+    /// port 0 if the port is chosen later.
     /// </summary>
     public const string Label = "swarm.ext.v1.manager-address";
 
@@ -30,13 +30,16 @@ public sealed class ManagerSite(Node node, string address)
 
     internal Node Node => node;
 
-    /// <summary>True if only programs on the same machine can reach the address.</summary>
+    /// <summary>Gets whether the address is reachable only from the same machine.</summary>
     internal bool IsLoopback => _host == Loopback;
 
-    /// <summary>Gets the value of <see cref="Label"/>. Empty if the leader must not promote the node.</summary>
+    /// <summary>Gets the value of <see cref="Label"/>, or an empty string if the node has not opted in to promotion.</summary>
     internal static string GetOfferedAddress(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
-    /// <summary>Gets a key that is equal for a node and its successor: the address and the host name. Empty if the node can have none.</summary>
+    /// <summary>
+    /// Gets a machine key (address and host name) that a node shares with its successor, or an empty string if the machine cannot be
+    /// identified.
+    /// </summary>
     internal static string GetMachine(Node? node) =>
         node?.Description?.Hostname is { Length: > 0 } name
         && GetOfferedAddress(node) is { Length: > 0 } offered
@@ -44,20 +47,26 @@ public sealed class ManagerSite(Node node, string address)
             ? $"{offered} {name.ToUpperInvariant()}"
             : "";
 
-    /// <summary>Checks whether the machine of a node is now another node, because it has an empty or an older state directory.</summary>
+    /// <summary>
+    /// Determines whether a node's machine has rejoined as a different node because its state directory was wiped or rolled back.
+    /// </summary>
     /// <param name="former">A node that is DOWN.</param>
     /// <param name="next">A node that is READY.</param>
-    /// <param name="maxOverlap">The maximum time from the later join of both nodes to the last change of the former node.</param>
+    /// <param name="maxOverlap">
+    /// How long the two nodes may have coexisted, measured from the later join to the former node's last update.
+    /// </param>
     internal static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
     {
-        // Two programs on one machine can have the same host name. They differ in their ports, or they have run at the same time.
+        // Distinct processes on one machine can share a host name, but they either use different ports or have run concurrently.
         DateTimeOffset? lastChange = former.Meta?.UpdatedAt.ToTime();
         bool hasOverlappedBriefly =
             lastChange - next.Meta?.CreatedAt.ToTime() < maxOverlap || lastChange - former.Meta?.CreatedAt.ToTime() < maxOverlap;
         return GetMachine(former) is { Length: > 0 } machine && machine == GetMachine(next) && hasOverlappedBriefly;
     }
 
-    /// <summary>Measures how much this site shares with other sites. 0: no fault of a machine or of a zone affects two of them.</summary>
+    /// <summary>
+    /// Scores how much this site has in common with the others. Zero means it shares no machine or zone with any of them.
+    /// </summary>
     internal int Overlap(IEnumerable<ManagerSite> sites) =>
         sites
             .Where(other => other != this)
@@ -67,7 +76,7 @@ public sealed class ManagerSite(Node node, string address)
                 + (other._zone == _zone ? 1 : 0)
             );
 
-    /// <summary>Checks whether another site has the same overlap with all sites.</summary>
+    /// <summary>Determines whether another site has the same host, host name and zone.</summary>
     internal bool IsSameAs(ManagerSite other) =>
         _host == other._host && _zone == other._zone && node.Description?.Hostname == other.Node.Description?.Hostname;
 

@@ -8,14 +8,15 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that changes the role of a node to its desired role. A promotion is one write: the node then requests a
-/// manager certificate and joins the Raft group itself. A node that was demoted a moment ago must first get the certificate of a worker. A
-/// new member can vote after it has received the log. For a demotion, the node's member is first removed from the Raft group, because
-/// workers must not vote. Members whose node is a worker or was removed are also removed from the group. Not thread-safe.
+/// A deterministic state machine that reconciles each node's role with its desired role. This type is not thread-safe.
+/// <para>Promotion is a single write, after which the node requests a manager certificate, joins the Raft group and becomes a voter once it
+/// has caught up. A recently demoted node must first get its worker certificate.</para>
+/// <para>Demotion removes the node from the Raft group first, because workers must not vote. Members whose node is a worker or has been
+/// deleted are also removed.</para>
 /// </summary>
 internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
 {
-    // A member that is off cannot receive the log. After this number of checks without success, the leader checks it less often.
+    // After this many failed checks, poll a learner less often, since it may be offline.
     private const int MaxFrequentChecks = 100;
     private static readonly TimeSpan LearnerCheckInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan HandoverRetryDelay = TimeSpan.FromMilliseconds(250);
@@ -26,7 +27,7 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
     private readonly HashSet<string> _learners = new(StringComparer.Ordinal);
     private readonly HashSet<string> _lost = new(StringComparer.Ordinal);
 
-    // Learner → the number of checks without success since the last change of the members.
+    // Failed checks per learner since the last membership change.
     private readonly Dictionary<string, int> _learnerChecks = new(StringComparer.Ordinal);
     private IStoreReader? _view;
     private bool _isLeader;
@@ -82,15 +83,15 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
         }
     }
 
-    /// <summary>Sets the nodes that are no longer members, although nobody demoted them. Call it before the first leadership term.</summary>
+    /// <summary>Sets the nodes that lost their Raft membership without being demoted. Call this before the first leadership term.</summary>
     public void SetLostManagers(IEnumerable<string> nodeIds) => _lost.UnionWith(nodeIds);
 
     /// <summary>Processes the current members of the Raft group.</summary>
-    /// <param name="nodeIds">The nodes of all members.</param>
-    /// <param name="learners">The nodes of the members that cannot vote yet.</param>
+    /// <param name="nodeIds">The node IDs of all members.</param>
+    /// <param name="learners">The node IDs of members that cannot vote yet.</param>
     public void OnMembers(IReadOnlyCollection<string> nodeIds, IReadOnlyCollection<string> learners)
     {
-        // A check can write an entry that updates a member and changes nothing. This must not lead to more frequent checks.
+        // A check can itself write a no-op member update, which must not reset the backoff.
         if (!_members.SetEquals(nodeIds) || !_learners.SetEquals(learners))
         {
             _learnerChecks.Clear();
@@ -104,8 +105,8 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
     }
 
     /// <summary>Processes the result of <see cref="RoleOutput.AddVote"/>.</summary>
-    /// <param name="isVoter">True if the member can vote now. False if it has not received the log yet.</param>
-    /// <param name="error">The error. Null after success.</param>
+    /// <param name="isVoter">True if the member is now a voter; false if it has not caught up yet.</param>
+    /// <param name="error">The error, or null on success.</param>
     public void OnVoteAdded(string nodeId, bool isVoter, SwarmException? error, DateTimeOffset now)
     {
         if (!_inProgress.Contains(nodeId))
@@ -142,7 +143,8 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
         }
         else
         {
-            // A new leader rejects the removal until the other members have responded to it. A host that stops cannot wait long.
+            // A new leader rejects removals until it has heard from the other members. Retry sooner for a stopping host, which cannot wait
+            // long.
             RetryLater(nodeId, now, _view?.Get<Node>(nodeId)?.IsHandingOver() == true ? HandoverRetryDelay : retryDelay);
         }
     }
@@ -206,8 +208,8 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
             return;
         }
 
-        // A demoted node deletes its log when it gets the certificate of a worker. If it was promoted before that, it would keep the log
-        // and wait forever for a leader, because its Raft id was removed. So the promotion waits for this certificate.
+        // Hold the promotion until the node has its worker certificate, which makes it delete its log. Otherwise it would keep its removed
+        // Raft ID and wait forever for a leader.
         if (desired == NodeRole.Manager && node is { Role: NodeRole.Worker, Certificate.Role: NodeRole.Manager })
         {
             if (node.Certificate.Status?.State == IssuanceStatus.Types.State.Issued)
@@ -231,21 +233,21 @@ internal sealed class RoleChangeMachine(TimeSpan retryDelay) : ILeaderMachine
     }
 }
 
-/// <summary>An output of <see cref="RoleChangeMachine"/>. <see cref="RoleManager"/> executes it.</summary>
+/// <summary>An action requested by <see cref="RoleChangeMachine"/> and executed by <see cref="RoleManager"/>.</summary>
 internal abstract record RoleOutput : MachineOutput
 {
-    /// <summary>Write the role of a node, if it is still the desired role.</summary>
+    /// <summary>Sets a node's role, provided that it is still the desired role.</summary>
     public sealed record Write(string NodeId, NodeRole Role) : RoleOutput;
 
-    /// <summary>Make a worker the desired role of a node that is no longer a member.</summary>
+    /// <summary>Sets the desired role to worker for a node that is no longer a member.</summary>
     public sealed record Demote(string NodeId) : RoleOutput;
 
-    /// <summary>Request that a demoted node renews its certificate. It then gets the certificate of a worker.</summary>
+    /// <summary>Asks a demoted node to renew its certificate so that it gets a worker certificate.</summary>
     public sealed record RenewCertificate(string NodeId) : RoleOutput;
 
-    /// <summary>Let the member of a node vote, if it has received the log. Then report the result.</summary>
+    /// <summary>Promotes a learner to voter if it has caught up, and reports the result.</summary>
     public sealed record AddVote(string NodeId) : RoleOutput;
 
-    /// <summary>Remove the member of a node from the Raft group, before the role changes.</summary>
+    /// <summary>Removes a node from the Raft group before its role changes.</summary>
     public sealed record Remove(string NodeId) : RoleOutput;
 }

@@ -20,11 +20,11 @@ internal sealed class RoleManager : IAsyncDisposable
     private readonly ILogger _logger;
 
     /// <summary>Creates a role manager. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
+    /// <param name="writer">The store writer.</param>
     /// <param name="membership">Removes members from the Raft group.</param>
     /// <param name="members">The members of the Raft group.</param>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <param name="mailbox">The mailbox that runs the state machine.</param>
+    /// <param name="logger">An optional logger for errors.</param>
     public RoleManager(StoreWriter writer, ManagerMembership membership, RaftMemberTable members, Mailbox mailbox, ILogger? logger = null)
     {
         _membership = membership;
@@ -33,10 +33,10 @@ internal sealed class RoleManager : IAsyncDisposable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, _logger, Execute);
     }
 
-    /// <summary>The nodes that were managers until a new cluster was forced. They become workers.</summary>
+    /// <summary>Gets the former managers that were dropped when a new cluster was forced. They are demoted to workers.</summary>
     internal IReadOnlyList<string> LostManagers { get; init; } = [];
 
-    /// <summary>Starts to process changes of the store and the members.</summary>
+    /// <summary>Starts processing store and membership changes.</summary>
     public void Start()
     {
         _machine.SetLostManagers(LostManagers);
@@ -51,7 +51,7 @@ internal sealed class RoleManager : IAsyncDisposable
         return _runner.DisposeAsync();
     }
 
-    /// <summary>Makes a worker the desired role of a node that is no longer a manager, although nobody demoted it.</summary>
+    /// <summary>Sets the desired role to worker for a node that lost its membership without being demoted.</summary>
     internal static void Demote(IStoreTransaction tx, string nodeId)
     {
         if (tx.Get<Node>(nodeId) is { Spec.DesiredRole: NodeRole.Manager } node)
@@ -100,8 +100,8 @@ internal sealed class RoleManager : IAsyncDisposable
         }
     }
 
-    // Most demoted nodes renew their certificate themselves. But a node can have the certificate of a worker although the managers issued a
-    // newer one for a manager: the node crashed before it received that one.
+    // Demoted nodes normally renew their certificates unprompted. One that crashed before receiving its manager certificate still holds a
+    // worker certificate, so it must be told to renew.
     private static void RenewCertificate(IStoreTransaction tx, string nodeId)
     {
         if (
@@ -123,7 +123,7 @@ internal sealed class RoleManager : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // No caller waits for this result. RoleChangeMachine retries after every error.
+            // Nothing awaits this task, so report the error to RoleChangeMachine, which retries.
             error = e as SwarmException ?? new SwarmException(SwarmErrorCode.Internal, e.Message, e);
         }
 
@@ -142,7 +142,7 @@ internal sealed class RoleManager : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // No caller waits for this result. RoleChangeMachine retries after every error.
+            // Nothing awaits this task, so report the error to RoleChangeMachine, which retries.
             error = e as SwarmException ?? new SwarmException(SwarmErrorCode.Internal, e.Message, e);
             if (error.Code is SwarmErrorCode.FailedPrecondition or SwarmErrorCode.Internal)
             {

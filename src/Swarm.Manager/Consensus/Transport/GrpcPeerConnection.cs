@@ -7,26 +7,26 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager;
 
-/// <summary>The connection to one member, with everything that its calls share. Runs in the mailbox of the transport.</summary>
-/// <param name="Transport">The transport of this member.</param>
-/// <param name="Peer">The other member.</param>
-/// <param name="Connection">The connection. The owner of this object disposes it.</param>
-/// <param name="Stop">Cancelled when the connection is no longer needed.</param>
+/// <summary>A connection to a peer and the context shared by its calls. Used only in the transport's mailbox.</summary>
+/// <param name="Transport">The local transport.</param>
+/// <param name="Peer">The remote member.</param>
+/// <param name="Connection">The connection, which the owner of this record must dispose.</param>
+/// <param name="Stop">Canceled when the connection is no longer needed.</param>
 internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer, IRpcConnection Connection, CancellationToken Stop)
 {
-    /// <summary>Makes the calls.</summary>
+    /// <summary>Gets the connection's call invoker.</summary>
     public CallInvoker Invoker => Connection.Invoker;
 
-    /// <summary>Creates the options of a call with a timeout.</summary>
+    /// <summary>Creates call options with the specified timeout.</summary>
     public CallOptions CreateCallOptions(TimeSpan timeout) =>
         new(deadline: Transport.Mailbox.Time.GetUtcNow().UtcDateTime + timeout, cancellationToken: Stop);
 
-    /// <summary>Evaluates the error of a call: the member can report that this member was removed. Logs an error that is a defect.</summary>
+    /// <summary>Checks a call failure for a report that this member was removed, and logs unexpected exceptions.</summary>
     public void OnError(Exception error)
     {
         if (error is RpcException rejected)
         {
-            // A removed member gets this information from the group. If its node was removed, too, its certificate is rejected before that.
+            // The peer's Raft service rejects a removed member. If the whole node was removed, its certificate is rejected first.
             Status status = rejected.Status;
             SwarmErrorCode code = RpcErrors.ToErrorCode(status.StatusCode);
             bool withNode = RpcErrors.IsNodeRemovedError(code, status.Detail);

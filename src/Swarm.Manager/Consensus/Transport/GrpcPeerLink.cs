@@ -8,9 +8,9 @@ using Swarm.Raft;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Sends messages to one member. Entries must keep their order. Other messages, such as heartbeats, votes and responses, can overtake them.
-/// So both kinds have separate queues and streams, and a large message with entries never delays a heartbeat. All methods except
-/// <see cref="Add"/> run in the mailbox of the transport.
+/// Sends Raft messages to one peer. Log entries must stay in order, but heartbeats, votes and responses may overtake them. The two kinds
+/// use separate queues and streams so that a large append never delays a heartbeat. Members run in the transport's mailbox unless marked
+/// thread-safe, as <see cref="Add"/> is.
 /// </summary>
 internal sealed class GrpcPeerLink : IAsyncDisposable
 {
@@ -52,7 +52,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// <summary>Gets whether the last probe went unanswered in the current term. Thread-safe.</summary>
     internal bool IsUnreachable => Volatile.Read(ref _unreachableInTerm) == _owner.Node.Term;
 
-    /// <summary>Gets whether the link waits before it connects again. Thread-safe.</summary>
+    /// <summary>Gets whether the link is backing off before reconnecting. Thread-safe.</summary>
     private bool IsPaused => Volatile.Read(ref _paused) > 0;
 
     /// <summary>Probes a member that has gone silent. Followers do not talk to each other, so silence counts only after traffic. Thread-safe.</summary>
@@ -90,8 +90,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     }
 
     /// <summary>
-    /// Called for a message from the member while the link is paused. The member is running again, so the link connects immediately. If the
-    /// member can reach this one, but not the other way round, most of its messages have no effect.
+    /// Cuts the backoff short when a message shows that the peer is running again. This is rate-limited in case connectivity is only
+    /// one-way.
     /// </summary>
     private void OnSignOfLife()
     {
@@ -105,7 +105,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds a message to its queue. Returns false if the queue is full, and the message is dropped. Thread-safe.</summary>
+    /// <summary>Enqueues a message, or drops it and returns false if the queue is full. Thread-safe.</summary>
     internal bool Add(in RaftMessage message)
     {
         if (message.Type == MessageType.MsgPreVote)
@@ -135,8 +135,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     internal Task<bool?> IsHealthyAsync() => _health.IsHealthyAsync();
 
     /// <summary>
-    /// Sends one snapshot at a time. If the core sends another one, the first is no longer useful, because it is too old or has an earlier
-    /// term. So it is cancelled, and only the result of the last one is reported.
+    /// Sends a snapshot, canceling any transfer in progress, which is now obsolete. Only the latest transfer's result is reported.
     /// </summary>
     internal void SendSnapshot(RaftMessage message, Func<Stream?> open) => _owner.Mailbox.Observe(SendSnapshotAsync(message, open));
 
@@ -190,7 +189,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     {
         while (!_stop.IsCancellationRequested)
         {
-            // The tick interval depends on the software of all members. So ask for it before there is a message to send.
+            // Detect the peer's implementation without waiting for a message, because the tick interval depends on it.
             if (_wasKnown || !isOrdered)
             {
                 await queue.WaitAsync();
@@ -219,7 +218,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         }
     }
 
-    /// <summary>Finds out which software the member uses. Both queues share one request.</summary>
+    /// <summary>Detects which implementation the peer runs. Both queues share one request.</summary>
     private async Task DetectKindAsync()
     {
         if (_isDetecting)
@@ -261,8 +260,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     }
 
     /// <summary>
-    /// Handles a failed stream or call. Messages in flight may be lost, and waiting messages would arrive too late. The core sends the
-    /// important ones again.
+    /// Handles a failed stream or call. In-flight messages may be lost, and queued ones are dropped as stale. The Raft core resends what it
+    /// needs.
     /// </summary>
     private async Task OnFailedAsync(PeerQueue queue, Exception error)
     {
@@ -275,14 +274,14 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         _owner.Node.ReportUnreachable(Peer.Id);
         if (_kind == RaftPeerKind.SwarmKit || error is RpcException { StatusCode: StatusCode.Unimplemented })
         {
-            // The member may have been replaced by other software.
+            // The peer may now be running a different implementation.
             _kind = RaftPeerKind.Unknown;
         }
 
         _connection.OnError(error);
         CheckHealth();
 
-        // The member can be off for days, or another cluster responds at its address.
+        // Back off: the peer may be offline for days, or its address may now belong to another cluster.
         _paused++;
         await _owner.DelayAsync(queue.Retry.Next(), _pause.Token);
         _paused--;
@@ -292,8 +291,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         new(new ExponentialBackoff(owner.Mailbox.Time, RaftTransportLimits.RetryDelay, RaftTransportLimits.MaxRetryDelay));
 
     /// <summary>
-    /// Checks whether the member is healthy after a pre-vote. A very old member ignores pre-votes without an error. The only sign is that
-    /// the member is healthy but does not respond.
+    /// Checks the peer's health after a pre-vote. Very old versions silently ignore pre-votes, so the only symptom is a healthy peer that
+    /// does not reply.
     /// </summary>
     private void CheckPreVoteSupport()
     {

@@ -3,27 +3,27 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Gives the transport information about the members. Implementations must be thread-safe.</summary>
+/// <summary>Provides member information to the transport. Implementations must be thread-safe.</summary>
 internal interface IRaftPeerResolver
 {
-    /// <summary>Finds a current member, or a member that was removed recently.</summary>
-    /// <returns>The member; null if there is none with this id.</returns>
+    /// <summary>Finds a member by Raft ID.</summary>
+    /// <returns>The member, or null if the ID is unknown.</returns>
     RaftPeer? Find(ulong id);
 
-    /// <summary>Returns whether a member was removed from the group. Its id is never used again.</summary>
+    /// <summary>Returns whether a member has been removed from the group. Removed IDs are never reused.</summary>
     /// <returns>True if the member was removed.</returns>
     bool IsRemoved(ulong id);
 
-    /// <summary>Reports the software that a member uses.</summary>
-    /// <param name="id">The id of the member.</param>
-    /// <param name="kind">The software; never Unknown.</param>
+    /// <summary>Records which implementation a member runs.</summary>
+    /// <param name="id">The member's Raft ID.</param>
+    /// <param name="kind">The implementation. Must not be Unknown.</param>
     void SetKind(ulong id, RaftPeerKind kind);
 
     /// <summary>
-    /// Reports that another member says that this member was removed from the group. This is not certain: a disconnected member that formed
-    /// its own group says this about all others.
+    /// Records a peer's claim that this member was removed. The claim is not conclusive, since a disconnected peer that forced a new
+    /// cluster considers all other members removed.
     /// </summary>
-    /// <param name="by">The id of the other member.</param>
-    /// <param name="withNode">True if the complete node was removed from the cluster, so that its certificate is no longer valid.</param>
+    /// <param name="by">The peer's Raft ID.</param>
+    /// <param name="withNode">True if the node itself was removed from the cluster, which invalidates its certificate.</param>
     void ReportRemoved(ulong by, bool withNode);
 }

@@ -4,22 +4,24 @@ using Swarm.Raft;
 
 namespace Swarm.Manager;
 
-/// <summary>Sends each message in a separate call, as SwarmKit does. Runs in the mailbox of the transport.</summary>
+/// <summary>Sends each message in a separate call, as SwarmKit does. Runs in the transport's mailbox.</summary>
 /// <param name="peer">The connection to the member.</param>
-/// <param name="onFailed">Called after a call has failed that nothing awaits. The next call can start when it completes.</param>
+/// <param name="onFailed">
+/// Handles the failure of a background call. The call's concurrency slot is held until the handler completes.
+/// </param>
 internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Exception, Task> onFailed)
 {
     private int _parallel;
     private TaskCompletionSource? _ended;
 
-    /// <summary>Sends the next message of a queue.</summary>
-    /// <param name="isOrdered">True to wait until the message is sent. False to send the next messages at the same time.</param>
-    /// <exception cref="RpcException">The message could not be sent. Only if <paramref name="isOrdered"/> is true.</exception>
+    /// <summary>Sends the next queued message.</summary>
+    /// <param name="isOrdered">True to wait until the message is sent; false to allow concurrent sends.</param>
+    /// <exception cref="RpcException"><paramref name="isOrdered"/> is true and the message could not be sent.</exception>
     public async Task SendNextAsync(PeerQueue queue, bool isOrdered)
     {
         while (!isOrdered && _parallel >= RaftTransportLimits.MaxParallelCalls)
         {
-            // Each call has a timeout, so this wait always ends.
+            // Every call has a timeout, so this wait is bounded.
             await (_ended ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
 

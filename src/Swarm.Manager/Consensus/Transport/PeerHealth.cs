@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks the health of one member, and reports it to the local member. Runs in the mailbox of the transport.</summary>
+/// <summary>Checks a peer's health and reports it to the local Raft node. Runs in the transport's mailbox.</summary>
 internal sealed class PeerHealth(GrpcPeerConnection peer)
 {
     private Task<bool?>? _request;
@@ -11,15 +11,12 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
     private DateTimeOffset _checked;
 
     /// <summary>
-    /// Asks the member whether its Raft service is healthy. The result is null if there is no response in time. Never throws. Simultaneous
-    /// calls share one request.
+    /// Asks the peer whether its Raft service is healthy, returning null on timeout. Concurrent callers share one request. Never throws.
     /// </summary>
     public Task<bool?> IsHealthyAsync() => _request is { IsCompleted: false } asked ? asked : _request = RequestAsync();
 
-    /// <summary>
-    /// Asks the member from time to time whether it is healthy. If it was the leader, this also shows whether its process has ended.
-    /// </summary>
-    /// <param name="isNative">Gets whether the member uses this software.</param>
+    /// <summary>Starts a rate-limited health check, which also detects when the leader's process has exited.</summary>
+    /// <param name="isNative">Returns whether the peer runs this implementation.</param>
     public void Check(Func<bool> isNative) => peer.Transport.Mailbox.Observe(CheckAsync(isNative));
 
     private async Task CheckAsync(Func<bool> isNative)
@@ -40,8 +37,8 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
             return;
         }
 
-        // Members with this software support pre-votes. If such a member does not respond, it gets messages from its leader, and a normal
-        // election would disturb this leader.
+        // Native peers support pre-votes. One that ignores a pre-vote is still hearing from its leader, which falling back to a normal
+        // election would disrupt.
         peer.Transport.Node.ReportHealthy(peer.Peer.Id, healthy == true && !isNative());
         if (led && healthy == false && isNative())
         {

@@ -5,13 +5,12 @@ using Swarm.Raft;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Messages that wait for one member. The work queues of the local member add them, and the mailbox of the transport removes them. The
-/// number is limited. Thread-safe.
+/// A bounded, thread-safe queue of outgoing messages for one peer, filled by the Raft work queues and drained by the transport's mailbox.
 /// </summary>
-/// <param name="retry">The delay after messages of this queue could not be sent. Used only in the mailbox of the transport.</param>
+/// <param name="retry">The backoff applied after send failures. Used only in the transport's mailbox.</param>
 internal sealed class PeerQueue(ExponentialBackoff retry)
 {
-    // The approximate size of the other fields.
+    // The approximate size of a message or entry, excluding its payload.
     private const int MessageOverhead = 64;
     private readonly Lock _gate = new();
     private readonly Queue<RaftMessage> _messages = new();
@@ -19,7 +18,7 @@ internal sealed class PeerQueue(ExponentialBackoff retry)
 
     internal ExponentialBackoff Retry => retry;
 
-    /// <summary>Adds a message. Returns false if the queue is full, and the message is dropped.</summary>
+    /// <summary>Enqueues a message, or drops it and returns false if the queue is full.</summary>
     internal bool TryAdd(in RaftMessage message)
     {
         TaskCompletionSource? waiter;
@@ -39,7 +38,7 @@ internal sealed class PeerQueue(ExponentialBackoff retry)
         return true;
     }
 
-    /// <summary>Ends the current wait, so that the caller checks its conditions again.</summary>
+    /// <summary>Wakes the waiting consumer so that it rechecks its state.</summary>
     internal void Wake()
     {
         TaskCompletionSource? waiter;
@@ -63,7 +62,7 @@ internal sealed class PeerQueue(ExponentialBackoff retry)
         }
     }
 
-    /// <summary>Takes the next message. Consecutive messages with entries are combined into one, up to a maximum size.</summary>
+    /// <summary>Dequeues the next message, merging consecutive appends up to the batch size limit.</summary>
     internal bool TryTake(out RaftMessage message)
     {
         lock (_gate)
@@ -82,7 +81,7 @@ internal sealed class PeerQueue(ExponentialBackoff retry)
         }
     }
 
-    /// <summary>Takes the waiting messages, up to a maximum size; null if there are none.</summary>
+    /// <summary>Dequeues messages up to the batch size limit, or returns null if the queue is empty.</summary>
     internal RaftEnvelope? TakeBatch(out long bytes)
     {
         RaftEnvelope? batch = null;

@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>Sends the messages of a queue on one long stream, to a member with this software. Runs in the mailbox of the transport.</summary>
+/// <summary>Sends queued messages to a native peer over a long-lived stream. Runs in the transport's mailbox.</summary>
 internal sealed class PeerStream
 {
     private readonly AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> _call;
@@ -17,8 +17,8 @@ internal sealed class PeerStream
         _queue = queue;
     }
 
-    /// <summary>Sends messages until there are new certificates.</summary>
-    /// <exception cref="RpcException">The stream broke.</exception>
+    /// <summary>Sends messages until the link stops or the connection is replaced, for example after certificate renewal.</summary>
+    /// <exception cref="RpcException">The stream failed.</exception>
     public static async Task SendAsync(GrpcPeerConnection peer, PeerQueue queue)
     {
         int generation = peer.Connection.Generation;
@@ -40,7 +40,7 @@ internal sealed class PeerStream
             stream.ThrowIfEnded();
             if (peer.Connection.Generation != generation)
             {
-                // The next stream uses another connection, and its messages could overtake this stream. So complete this stream first.
+                // Drain this stream first, or messages on the new connection could overtake it.
                 late.Change(RaftTransportLimits.SendTimeout, Timeout.InfiniteTimeSpan);
                 await call.RequestStream.CompleteAsync();
                 await stream._ended.Task;
@@ -59,7 +59,7 @@ internal sealed class PeerStream
         }
     }
 
-    // Notices the end of the stream while nothing is sent on it.
+    // Detects that the stream has closed, even while it is idle.
     private async Task WatchAsync()
     {
         try

@@ -35,8 +35,8 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
 
     private TimeSpan Age => _replacedAt is { } time ? mailbox.Time.GetElapsedTime(time) : TimeSpan.MaxValue;
 
-    /// <summary>Probes the manager. Concurrent callers share one probe. Call it in the mailbox.</summary>
-    /// <param name="redialAfter">The head start of the open connection.</param>
+    /// <summary>Probes the manager. Concurrent callers share one probe. Must be called from the mailbox.</summary>
+    /// <param name="redialAfter">How long to wait on the existing connection before also trying a new one.</param>
     /// <param name="probeBack">True to have the manager probe its connection to this one, too.</param>
     /// <returns>The response, or null if neither connection delivered one.</returns>
     public Task<ProbeResponse?> ProbeAsync(TimeSpan redialAfter, bool probeBack = false)
@@ -95,7 +95,7 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
-            // A SwarmKit manager has no probes, but it did answer.
+            // SwarmKit does not implement probes, but its error proves that the connection works.
             return new ProbeResponse();
         }
         catch (Exception e) when (e is RpcException or SwarmException or ObjectDisposedException)
@@ -104,8 +104,8 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
         }
     }
 
-    // On a slow link, a new connection also beats one that is busy with a large transfer, and then stalls at once on the same transfer.
-    // Backing off lets it finish. A connection that worked for a while is replaced without delay.
+    // On a slow link, a new connection wins the race against one busy with a large transfer, only to stall on the same transfer. Back off
+    // to let it finish. A connection that has been stable for a while is replaced without delay.
     private bool MustHold()
     {
         if (!_hasStalled)

@@ -3,16 +3,16 @@ using System.ComponentModel;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>The software of a member.</summary>
+/// <summary>Identifies which implementation a Raft member runs.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum RaftPeerKind
 {
-    /// <summary>Not known yet. The transport asks the member before it sends the first message.</summary>
+    /// <summary>Not yet detected. The transport queries the member before sending the first message.</summary>
     Unknown,
 
-    /// <summary>This software: messages use long streams, and the tick interval can be short.</summary>
+    /// <summary>This implementation, which uses long-lived streams and supports short tick intervals.</summary>
     Native,
 
-    /// <summary>SwarmKit: each message is a separate call, and the tick interval is one second.</summary>
+    /// <summary>SwarmKit, which uses one call per message and a one-second tick interval.</summary>
     SwarmKit,
 }

@@ -9,16 +9,16 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Receives messages from other managers, with the services <c>docker.swarmkit.v1.Raft</c> and <c>swarm.ext.v1.RaftLink</c>. The
-/// certificate of the caller must belong to the sender of the message. The only exception are requests that a member forwards to the
-/// leader. A SwarmKit manager's vote request is accepted only if that manager can be reached. Thread-safe.
+/// Receives Raft messages through the <c>docker.swarmkit.v1.Raft</c> and <c>swarm.ext.v1.RaftLink</c> services. The caller's certificate
+/// must match the message's sender, except for requests forwarded to the leader. Vote requests from a SwarmKit manager are accepted only if
+/// it is reachable. This type is thread-safe.
 /// </summary>
 /// <param name="peers">Finds the members.</param>
 /// <param name="transport">Checks whether a member can be reached.</param>
-/// <param name="node">Gets the local member, which receives the messages; null if there is none.</param>
+/// <param name="node">Returns the local Raft node, or null if there is none.</param>
 internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transport, Func<RaftNode?> node)
 {
-    /// <summary>Creates the definitions of both services, for a server.</summary>
+    /// <summary>Creates the gRPC definitions for both services.</summary>
     public IReadOnlyList<ServerServiceDefinition> Bind() =>
         [
             ServerServiceDefinition
@@ -30,7 +30,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
             ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).AddMethod(RaftMethods.Probe, Probe).Build(),
         ];
 
-    // A demoted manager keeps its certificate. It could otherwise act as a member that is not known yet.
+    // A demoted manager keeps its certificate, so without this check it could pose as a newly added member.
     private static void RequireManager(ServerCallContext context)
     {
         if (context.GetCaller() is { Role: CallerRole.Worker } caller)
@@ -175,7 +175,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
     {
         if (message.Type is MessageType.MsgReadIndex or MessageType.MsgTransferLeader && FindCaller(context) != 0)
         {
-            // Other members forward these messages to the leader. So the sender in the message is the first requester, or the next leader.
+            // Followers forward these to the leader, so From is the original requester or the transfer target rather than the caller.
             return;
         }
 
@@ -201,7 +201,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
         }
     }
 
-    /// <summary>Gets the Raft id of the caller, or 0 if it is not a member.</summary>
+    /// <summary>Gets the caller's Raft ID, or 0 if it is not a member.</summary>
     private ulong FindCaller(ServerCallContext context)
     {
         if (context.GetCaller() is not { IsLocal: false, ForwardedBy.Length: 0 } caller)

@@ -9,15 +9,15 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Sends Raft messages to other managers. Members with this software get long streams. SwarmKit members get a separate call for each
-/// message. A slow or stopped member does not affect the others. All queues have limits. Thread-safe.
+/// Sends Raft messages to other managers, using long-lived streams for native peers and one call per message for SwarmKit. All queues are
+/// bounded, and a slow or stopped peer does not affect the others. This type is thread-safe.
 /// </summary>
 internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 {
-    /// <summary>The name of the feature that shows that a member supports the streams of this transport.</summary>
+    /// <summary>The feature name that a member advertises if it supports this transport's streams.</summary>
     public const string LinkFeature = "raft-link";
 
-    // A removed member usually learns of its removal within seconds, and stops. It can start again later.
+    // A removed member usually finds out and stops within seconds, though it may be restarted later.
     private static readonly TimeSpan RemovalTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(30);
 
@@ -25,18 +25,19 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, GrpcPeerLink> _links = [];
 
-    // The removed members that still send messages, with the times of the first and of the last message.
+    // First and last message times for removed members that are still sending.
     private readonly Dictionary<ulong, (DateTimeOffset First, DateTimeOffset Last)> _removed = [];
     private RaftNode? _node;
     private bool _stopped;
 
     /// <summary>Creates a transport. Call <see cref="Attach"/> before the first message.</summary>
     /// <param name="peers">Finds the members.</param>
-    /// <param name="connector">Opens connections with the certificate of this manager.</param>
-    /// <param name="mailbox">Runs the transport, and supplies its clock.</param>
-    /// <param name="disk">Reads the chunks of snapshots. Use a separate mailbox, so that a slow disk does not delay messages to other
-    /// members.</param>
-    /// <param name="logger">Receives log messages. Null: no log.</param>
+    /// <param name="connector">Opens connections with this manager's certificate.</param>
+    /// <param name="mailbox">The mailbox that runs the transport and provides the clock.</param>
+    /// <param name="disk">
+    /// The mailbox that reads snapshot chunks. Use a separate one so that a slow disk does not delay other messages.
+    /// </param>
+    /// <param name="logger">The logger, or null to disable logging.</param>
     public RaftTransport(IRaftPeerResolver peers, IRpcConnector connector, Mailbox mailbox, Mailbox disk, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
@@ -63,8 +64,8 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
     internal RaftNode Node => _node ?? throw new InvalidOperationException("Call Attach before the transport is used.");
 
-    /// <summary>Connects the transport with the local member.</summary>
-    /// <param name="node">The member. It receives reports about sent messages.</param>
+    /// <summary>Attaches the transport to the local Raft node.</summary>
+    /// <param name="node">The node that receives delivery reports.</param>
     public void Attach(RaftNode node)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -107,18 +108,20 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     }
 
     /// <summary>Asks a member whether its Raft service is healthy.</summary>
-    /// <returns>False if the service is not healthy, if there is no response in time, or if the member is unknown.</returns>
+    /// <returns>False if the service is unhealthy, the request times out or the member is unknown.</returns>
     public Task<bool> IsHealthyAsync(ulong id) =>
         Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == true) : Task.FromResult(false);
 
-    /// <summary>Checks whether the process of a member seems to have ended: a call fails before its timeout.</summary>
-    /// <returns>False if the member is healthy, paused, silent or unknown.</returns>
+    /// <summary>
+    /// Checks whether a member's process appears to have exited, meaning that its health check fails outright rather than timing out.
+    /// </summary>
+    /// <returns>False if the member is healthy, suspended, unresponsive or unknown.</returns>
     public Task<bool> HasEndedAsync(ulong id) =>
         Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == false) : Task.FromResult(false);
 
     /// <summary>
-    /// Closes the connections to members that were removed or have a new address. Call this after each change of the members. New
-    /// connections are opened when there is a message to send.
+    /// Closes connections to members that were removed or changed address. Call this after every membership change. New connections are
+    /// opened on demand.
     /// </summary>
     public void PeersChanged()
     {
@@ -131,7 +134,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
                     _links.Remove(id);
                     Stop(link);
 
-                    // The messages in its queue are lost.
+                    // Any queued messages are lost.
                     _node?.ReportUnreachable(id);
                 }
             }
@@ -155,8 +158,8 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     }
 
     /// <summary>
-    /// Called for each message of a removed member. If it does not stop, it belongs to another cluster with the same certificates. This
-    /// happens if old managers start again after a new cluster was forced.
+    /// Tracks messages from a removed member. One that keeps sending belongs to another cluster with the same certificates, which happens
+    /// when old managers restart after a new cluster was forced.
     /// </summary>
     internal void OnRemovedMember(ulong id, string nodeId)
     {
@@ -203,7 +206,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The caller checks whether it must stop.
+            // The caller checks for cancellation.
         }
     }
 
@@ -239,7 +242,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             }
             catch (SwarmException)
             {
-                // The known address of the member is not valid. It cannot be reached until there is a valid address.
+                // Treat the member as unreachable until it has a valid address.
                 return null;
             }
 

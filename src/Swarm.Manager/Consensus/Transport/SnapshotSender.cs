@@ -5,10 +5,10 @@ using Swarm.Raft;
 
 namespace Swarm.Manager;
 
-/// <summary>Sends a snapshot in chunks. As SwarmKit expects, each chunk repeats the message, and only the data is different.</summary>
+/// <summary>Sends a snapshot in chunks, repeating the message metadata in each one as SwarmKit expects.</summary>
 internal static class SnapshotSender
 {
-    /// <summary>Sends a snapshot. Returns false if the snapshot no longer exists. Then the core will send a newer one.</summary>
+    /// <summary>Sends a snapshot. Returns false if it no longer exists, in which case the Raft core sends a newer one.</summary>
     internal static async Task<bool> SendAsync(
         CallInvoker invoker,
         RaftMessage message,
@@ -17,7 +17,7 @@ internal static class SnapshotSender
         CancellationToken stop
     )
     {
-        // All members share the mailbox of the transport, so a slow disk must not block it.
+        // All peers share the transport's mailbox, so a slow disk must not block it.
         Mailbox disk = owner.Disk;
         Stream? content = await disk.InvokeAsync(open);
         if (content is null)
@@ -66,7 +66,7 @@ internal static class SnapshotSender
                 break;
             }
 
-            // Only each chunk has a timeout. A large snapshot can take long, as long as it makes progress.
+            // The timeout is per chunk, so a large snapshot can take as long as it needs while it makes progress.
             late.Change(RaftTransportLimits.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
             await call.RequestStream.WriteAsync(
                 new RaftEnvelope(new RaftMessageWire(message, chunk.AsMemory(0, length))),

@@ -2,10 +2,10 @@
 namespace Swarm.Manager;
 
 /// <summary>
-/// The number of assignment messages that a manager sends in a second. It grows slowly while the timers of the dispatcher fire on time, and
-/// is halved if one is late: heartbeats wait in the same queues. Delay-based congestion control works in this way. Not thread-safe.
+/// An adaptive rate limit for assignment messages, similar to delay-based congestion control. The rate grows slowly while dispatcher timers
+/// fire on time and halves when one is late, because heartbeats wait in the same queues. This type is not thread-safe.
 /// </summary>
-/// <param name="min">The lowest rate, and the rate after a quiet time.</param>
+/// <param name="min">The minimum rate in messages per second, also used after an idle period.</param>
 internal sealed class AssignmentRate(int min)
 {
     private const int MaxFactor = 16;
@@ -19,8 +19,8 @@ internal sealed class AssignmentRate(int min)
 
     public double PerSecond => min * _factor;
 
-    /// <summary>Changes the rate while messages wait for it.</summary>
-    /// <param name="delay">How late the timer has fired.</param>
+    /// <summary>Adjusts the rate while messages are being throttled.</summary>
+    /// <param name="delay">How late the timer fired.</param>
     public void OnTimer(TimeSpan delay) => _factor = Math.Clamp(delay > MaxDelay ? _factor / 2 : _factor * Growth, 1, MaxFactor);
 
     public void Reset() => _factor = 1;

@@ -10,18 +10,17 @@ using State = Swarm.Api.VolumePublishStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The tasks, secrets and configs that one node has received, and the objects that may have changed since then. A change only marks an
-/// object. The differences are calculated from the latest state when the next message is sent. So a slow node needs at most one mark per
-/// object, regardless of the number of changes. Not thread-safe.
+/// Tracks the tasks, secrets and configs sent to one node. A change only marks an object as dirty; the diff is computed from the latest
+/// state at send time, so a slow node accumulates at most one mark per object. This type is not thread-safe.
 /// </summary>
-/// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
-/// <param name="nodes">Receives the secrets and configs that the node uses. Null if they are not needed.</param>
+/// <param name="secrets">The values of driver-backed secrets, or null if there are none.</param>
+/// <param name="nodes">An optional index to update with the secrets and configs that the node uses.</param>
 internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null, DependentNodes? nodes = null)
 {
     private readonly Dictionary<string, ClusterTask> _sentTasks = new(StringComparer.Ordinal);
     private readonly Dictionary<DependencyKey, IMessage> _sentDependencies = [];
 
-    // The key is the id of a task or a volume.
+    // Keyed by task or volume ID.
     private readonly Dictionary<string, IReadOnlyList<DependencyKey>> _dependenciesByTask = new(StringComparer.Ordinal);
     private readonly Dictionary<DependencyKey, int> _useCounts = [];
     private readonly InsertionOrderSet<string> _markedTasks = new();
@@ -33,16 +32,16 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     /// <summary>The secrets and configs that the node uses.</summary>
     public IEnumerable<DependencyKey> UsedDependencies => _useCounts.Keys;
 
-    /// <summary>Marks a task that is or was on this node, because it may have changed.</summary>
+    /// <summary>Marks a task that is or was on this node as dirty.</summary>
     public void MarkTask(string taskId) => _markedTasks.Add(taskId);
 
-    /// <summary>Checks whether the node must not start a task yet. See <see cref="HoldOtherTasks"/>.</summary>
+    /// <summary>Determines whether a task is on hold and must not be started yet. See <see cref="HoldOtherTasks"/>.</summary>
     public bool IsHeld(string taskId) => _sentTasks.GetValueOrDefault(taskId)?.DesiredState == TaskState.Assigned;
 
-    /// <summary>Marks a secret or config that this node uses, because it may have changed.</summary>
+    /// <summary>Marks a secret or config used by this node as dirty.</summary>
     public void MarkDependency(DependencyKey key) => _markedDependencies.Add(key);
 
-    /// <summary>Marks all objects that could differ from the state. Used for the first message, and after changes were lost.</summary>
+    /// <summary>Marks everything as dirty, for the first message or after missed changes.</summary>
     public void MarkAll(IStoreReader view)
     {
         foreach (string id in _sentTasks.Keys.Order(StringComparer.Ordinal))
@@ -64,13 +63,14 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     }
 
     /// <summary>
-    /// Returns the next changes to send. Secrets and configs are sent before the tasks that need them, and removed after these tasks.
-    /// Objects that do not fit into the message stay marked.
+    /// Returns the next changes to send. Secrets and configs are added before the tasks that need them and removed after. Objects that do
+    /// not fit in the message stay dirty.
     /// </summary>
     /// <param name="view">The latest state.</param>
     /// <param name="maxBytes">The maximum size of the changes in bytes. At least one change is returned.</param>
-    /// <param name="complete">True for the first message of a stream. A node stops all tasks that are missing from this message. So the
-    /// message contains all tasks of the node, and the dependencies of tasks that are starting, even above <paramref name="maxBytes"/>.
+    /// <param name="complete">
+    /// True for a stream's first message. The node stops any task missing from it, so it includes all of the node's tasks and the
+    /// dependencies of those that are starting, even if that exceeds <paramref name="maxBytes"/>.
     /// </param>
     public List<AssignmentChange> TakeChanges(IStoreReader view, int maxBytes, bool complete)
     {
@@ -174,9 +174,9 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         }
     }
 
-    // These tasks wait for a driver or for space. The node may already run them: the last leader could not store the report. So the node
-    // gets them with the desired state ASSIGNED. It does not start them then. But it continues a task that it already runs, because the
-    // desired state of a task never goes back.
+    // The remaining tasks are waiting for a secret driver or for room in a message, but may already be running if the previous leader
+    // failed to store their status. Send them with desired state ASSIGNED: the node won't start them, but it keeps running ones alive
+    // because desired state never moves backward.
     private void HoldOtherTasks(IStoreReader view, Page page)
     {
         foreach (ClusterTask task in view.TasksByNode(nodeId))
@@ -195,7 +195,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
             _useCounts.ContainsKey(key) && page.HasSpace && TakeDependency(view, key, page, force: false)
         );
 
-    // Returns true if no change of this dependency is left to send.
+    // Returns true if nothing remains to be sent for this dependency.
     private bool TakeDependency(IStoreReader view, DependencyKey key, Page page, bool force)
     {
         IMessage? current = key.Kind == ResourceType.Secret ? secrets?.Find(key.Id) ?? view.Get<Secret>(key.Id) : view.Get<Config>(key.Id);
@@ -269,7 +269,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
             return true;
         }
 
-        // The task is marked again when the driver has responded. If a held task is rejected here, its node must not start it.
+        // The task is marked again when the driver responds. A held task that was rejected stays on hold so that the node never starts it.
         if (sent is null ? IsWaitingForDriver(current!) : IsHeld(id) && (IsWaitingForDriver(current!) || IsRejected(current!)))
         {
             return true;
@@ -290,7 +290,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         return secrets?.Resolve(task, keys, view, mayRun) ?? keys;
     }
 
-    // Agents of SwarmKit fail a task if one of its secrets is missing when it starts.
+    // SwarmKit agents fail a task if any of its secrets is missing at startup.
     private bool IsWaitingForDriver(ClusterTask task) =>
         task.ObservedState() < TaskState.Running && task.DesiredState <= TaskState.Complete && secrets?.IsWaiting(task.Id) == true;
 
@@ -318,7 +318,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
 
     private sealed class Page(int maxBytes)
     {
-        // The maximum size of the tag and the length of one change.
+        // The maximum size of a change's protobuf tag and length prefix.
         private const int ChangeOverhead = 6;
 
         private int _bytes;
@@ -345,7 +345,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     private readonly Dictionary<string, AssignmentChange> _sentVolumes = new(StringComparer.Ordinal);
     private readonly InsertionOrderSet<string> _markedVolumes = new();
 
-    /// <summary>Marks a volume that is or was on this node, because it may have changed.</summary>
+    /// <summary>Marks a volume that is or was on this node as dirty.</summary>
     public void MarkVolume(string volumeId) => _markedVolumes.Add(volumeId);
 
     private void MarkVolumes(IStoreReader view)
@@ -361,7 +361,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         }
     }
 
-    // The plugin on the node needs the secrets of a volume.
+    // The node's storage plugin needs the volume's secrets.
     private void CountVolumeSecrets(IStoreReader view)
     {
         foreach (string id in _markedVolumes)
@@ -373,7 +373,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         }
     }
 
-    // The first message contains all volumes, because the node releases missing volumes.
+    // The first message must list every volume, because the node releases any that are missing.
     private void TakeVolumes(IStoreReader view, Page page, bool force) =>
         _markedVolumes.RemoveWhere(id => (force || page.HasSpace) && TakeVolume(view.Get<Volume>(id), id, page, force));
 
@@ -402,7 +402,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     {
         if (volume?.FindStatus(nodeId) is not { } status)
         {
-            // A user removed the volume by force.
+            // The volume was force-removed.
             return sent is { Action: AssignmentChange.Types.AssignmentAction.Update }
                 ? Change(sent.Assignment, AssignmentChange.Types.AssignmentAction.Remove)
                 : null;

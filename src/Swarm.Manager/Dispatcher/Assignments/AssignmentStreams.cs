@@ -9,16 +9,16 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The assignments streams of all nodes. A change of a task, secret or config only marks it for the nodes that use it.
-/// <see cref="Flush(IStoreReader, DateTimeOffset)"/> then sends the differences. Deterministic state machine without clock or I/O. Not
+/// Manages the assignment streams for all nodes. Changed tasks, secrets and configs are marked dirty for the nodes that use them, and
+/// <see cref="Flush(IStoreReader, DateTimeOffset)"/> sends the diffs. This is a deterministic state machine with no clock or I/O. It is not
 /// thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="outputs">Receives messages and closed streams.</param>
-/// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="outputs">Collects the messages to send and the streams to close.</param>
+/// <param name="secrets">The values of driver-backed secrets, or null if there are none.</param>
 internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOutputs outputs, DriverSecrets? secrets = null)
 {
-    // This many changes need as much CPU time as a message and the report that follows it.
+    // The number of changes that cost as much CPU time as one message plus the resulting status report.
     private const double ChangesPerMessage = 50;
 
     private static readonly TimeSpan Burst = TimeSpan.FromSeconds(2);
@@ -28,23 +28,23 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     private readonly Dictionary<long, AssignmentStream> _byNumber = [];
     private readonly DependentNodes _dependents = new();
 
-    // The key of a timer is the node id.
+    // Keyed by node ID.
     private readonly TimerQueue<string> _timers = new();
 
-    // Nodes with new marks since the last flush. So a change causes no work for other nodes.
+    // Nodes marked since the last flush, so that unaffected nodes cost nothing.
     private readonly InsertionOrderSet<string> _markedNodes = new();
 
-    // A token bucket limits the messages of all streams together. Meanwhile, the changes of each waiting node are combined.
+    // All streams share one token bucket. A node's changes are coalesced while it waits.
     private readonly Queue<AssignmentStream> _queue = new();
     private readonly AssignmentRate _rate = new(options.AssignmentMessagesPerSecond);
     private DateTimeOffset _nextMessage;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_timers.Next, _queue.Count > 0 ? _nextMessage + QueueInterval : null);
 
-    /// <summary>Opens the stream of a node, and closes its previous stream. The first message contains all assignments.</summary>
-    /// <param name="number">The number of the stream.</param>
-    /// <param name="view">The state.</param>
+    /// <summary>Opens a stream for a node, closing any previous one. The first message contains all assignments.</summary>
+    /// <param name="number">The stream number.</param>
+    /// <param name="view">The current state.</param>
     /// <param name="isPaused">Whether the first message must wait for <see cref="Resume"/>.</param>
     public void Open(long number, string nodeId, IStoreReader view, DateTimeOffset now, bool isPaused = false)
     {
@@ -56,7 +56,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         Flush(stream, view, now);
     }
 
-    /// <summary>Sends no more messages to a node until <see cref="Resume"/>. Does nothing if the node has no stream.</summary>
+    /// <summary>Pauses a node's stream, if it has one, until <see cref="Resume"/> is called.</summary>
     public void Pause(string nodeId)
     {
         if (_byNode.TryGetValue(nodeId, out AssignmentStream? stream))
@@ -65,7 +65,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>Sends the next message of a paused stream. Does nothing for other nodes.</summary>
+    /// <summary>Resumes a node's stream if it is paused.</summary>
     public void Resume(string nodeId, IStoreReader view, DateTimeOffset now)
     {
         if (_byNode.TryGetValue(nodeId, out AssignmentStream? stream) && stream.IsPaused)
@@ -75,7 +75,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>Closes the stream of a node if it is open.</summary>
+    /// <summary>Closes a node's stream if it is open.</summary>
     public void Close(string nodeId, SwarmException error)
     {
         if (_byNode.TryGetValue(nodeId, out AssignmentStream? stream))
@@ -93,7 +93,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>A stream ended. Does nothing if the stream does not belong to this class.</summary>
+    /// <summary>Cleans up after a closed stream. Unknown streams are ignored.</summary>
     public void OnStreamClosed(long number)
     {
         if (_byNumber.TryGetValue(number, out AssignmentStream? stream))
@@ -102,7 +102,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>Marks a changed task for its node, unless the change does not matter to the node.</summary>
+    /// <summary>Marks a task as dirty if the change is relevant to its node.</summary>
     public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
         if (
@@ -144,7 +144,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>Marks a changed volume for all nodes that use it or used it.</summary>
+    /// <summary>Marks a changed volume for every node that is or was using it.</summary>
     public void OnVolumeChanged(Volume? before, Volume? after)
     {
         foreach (string nodeId in (before?.PublishStatus ?? []).Concat(after?.PublishStatus ?? []).Select(static s => s.NodeId).Distinct())
@@ -157,7 +157,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>Marks a task that waited for the data of a secret.</summary>
+    /// <summary>Marks a task that was waiting for a secret's value.</summary>
     public void OnSecretReady(ClusterTask task) => MarkTask(task);
 
     /// <summary>Sends the marked changes, or sets timers to send them later.</summary>
@@ -172,7 +172,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
             return true;
         });
 
-    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    /// <summary>Called when a write completes, allowing the stream to send its next message.</summary>
     public void OnDrained(long number, IStoreReader view, DateTimeOffset now)
     {
         if (_byNumber.TryGetValue(number, out AssignmentStream? stream))
@@ -205,7 +205,8 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    // A node receives a task when the task is ASSIGNED. When the task has ended, the node no longer needs its secrets and configs.
+    // Two state transitions matter: a task is sent once it is ASSIGNED, and its secrets and configs are released once it reaches a terminal
+    // state.
     private static bool IsSameForNode(ClusterTask before, ClusterTask after) =>
         before.NodeId == after.NodeId
         && before.ObservedState() >= TaskState.Assigned == after.ObservedState() >= TaskState.Assigned
@@ -232,7 +233,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    // Sends changes immediately if the last message was sent long enough ago. Otherwise it waits for more changes or for the minimum delay.
+    // Sends changes once the batch delay has elapsed since the last message, or sooner if the batch is full or urgent.
     private void Flush(AssignmentStream stream, IStoreReader view, DateTimeOffset now)
     {
         bool first = stream.Sequence == 0;
@@ -317,7 +318,7 @@ internal sealed class DependentNodes
     }
 }
 
-/// <summary>An open assignments stream of one node.</summary>
+/// <summary>A node's open assignment stream.</summary>
 internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets? secrets, DependentNodes dependents)
 {
     public long Number => number;
@@ -330,10 +331,10 @@ internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets
     /// <summary>True while a message is being written.</summary>
     public bool Busy { get; set; }
 
-    /// <summary>True while the next message waits for the messages of other nodes.</summary>
+    /// <summary>True while the stream is queued behind the shared rate limit.</summary>
     public bool IsQueued { get; set; }
 
-    /// <summary>True while the node must not get any assignments.</summary>
+    /// <summary>True while assignments are being withheld from the node.</summary>
     public bool IsPaused { get; set; }
 
     /// <summary>The number of messages sent. It also identifies the state after the last message.</summary>

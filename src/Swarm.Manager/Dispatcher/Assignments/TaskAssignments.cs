@@ -5,20 +5,20 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>The key of a secret or config that a task needs on its node.</summary>
+/// <summary>Identifies a secret or config that a task depends on.</summary>
 internal readonly record struct DependencyKey(ResourceType Kind, string Id);
 
-/// <summary>Selects the data of a task that its node needs.</summary>
+/// <summary>Determines which tasks and dependencies a node needs.</summary>
 internal static class TaskAssignments
 {
-    /// <summary>Checks whether a node must receive this task, because the task is assigned to it.</summary>
+    /// <summary>Determines whether a task has been assigned to the node and should be sent to it.</summary>
     public static bool IsSentTo(ClusterTask? task, string nodeId) =>
         task is not null && task.NodeId == nodeId && task.ObservedState() >= TaskState.Assigned;
 
     /// <summary>Checks whether the task still needs its secrets and configs.</summary>
     public static bool NeedsDependencies(ClusterTask task) => !task.ObservedState().IsTerminal();
 
-    /// <summary>Returns the secrets and configs of a task, without duplicates, in the order of the spec.</summary>
+    /// <summary>Returns a task's distinct secrets and configs, in spec order.</summary>
     public static IReadOnlyList<DependencyKey> Dependencies(ClusterTask task)
     {
         if (task.Spec is not { } spec)
@@ -58,7 +58,7 @@ internal static class TaskAssignments
         return found;
     }
 
-    /// <summary>Checks whether two versions of a task are equal for their node. Ignores the status and the metadata of the store.</summary>
+    /// <summary>Determines whether two versions of a task look the same to the node, ignoring status and store metadata.</summary>
     public static bool SameForNode(ClusterTask a, ClusterTask b) =>
         ReferenceEquals(a, b)
         || (

@@ -11,8 +11,8 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The I/O adapter of <see cref="LeaderReports"/>. It keeps a stream open to each new leader, and sends the writes of this manager's nodes
-/// there. Runs only in the mailbox of the dispatcher.
+/// The I/O adapter for <see cref="LeaderReports"/>. It keeps a stream open to the current leader and forwards writes for this manager's
+/// nodes. Runs only in the dispatcher's mailbox.
 /// </summary>
 internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, LeaderMachineRunner runner, DispatcherMachine machine)
 {
@@ -25,7 +25,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
     private bool _watchesQuorum;
     private bool _mustProbe;
 
-    /// <summary>Reports to the leader as long as it is another manager. Call it after each change of the leader.</summary>
+    /// <summary>Reports to the leader for as long as this manager is a follower. Call this after every leader change.</summary>
     public void Run() => runner.Mailbox.Observe(RunAsync());
 
     private async Task RunAsync()
@@ -45,7 +45,10 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         _isRunning = false;
     }
 
-    /// <summary>Checks the quorum while a node waits for a leader before it stops. Otherwise, the last manager of a cluster would stop slowly.</summary>
+    /// <summary>
+    /// Watches for quorum loss while a stop announcement is pending, so that the last manager's shutdown is not held up waiting for a
+    /// leader.
+    /// </summary>
     public void WatchQuorum(Task announcement) => runner.Mailbox.Observe(WatchQuorumAsync(announcement));
 
     private async Task WatchQuorumAsync(Task announcement)
@@ -73,8 +76,8 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
 
     public void Close() => _link?.End.Cancel();
 
-    /// <summary>Lets the leader execute a write. Repeats it after a change of leader, so that the node does not notice the change.</summary>
-    /// <exception cref="SwarmException">The write failed, or there was no leader for some seconds.</exception>
+    /// <summary>Executes a write on the leader, transparently retrying across leader changes.</summary>
+    /// <exception cref="SwarmException">The write failed or timed out waiting for a leader.</exception>
     public async Task WriteAsync(DispatcherCommand.ForNodes command, CancellationToken cancellationToken)
     {
         long start = runner.Mailbox.Time.GetTimestamp();
@@ -132,7 +135,8 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         _link = (reports.Writer, end);
         try
         {
-            // Reports are small. If only they get through, this manager must not keep nodes whose task statuses it cannot deliver.
+            // Check that large packets get through. Otherwise the small reports could succeed and keep nodes on a manager that cannot
+            // deliver their task statuses.
             if (_mustProbe)
             {
                 await MtuProbe.SendAsync(route.Invoker, runner.Mailbox.Time.GetUtcNow() + WriteTimeout, end.Token);
@@ -156,7 +160,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         }
         catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
         {
-            // The machine closes the sessions if no later link succeeds in time.
+            // The state machine closes the sessions if the link is not restored in time.
         }
 
         _link = null;
@@ -175,7 +179,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
-            // The call has ended. The next read returns the reason.
+            // The call has terminated. The next read surfaces the error.
         }
     }
 }

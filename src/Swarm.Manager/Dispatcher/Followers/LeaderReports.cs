@@ -4,10 +4,10 @@ using Swarm.Api.Ext;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Reports the changes of a follower's sessions to the leader, and notices when the leader no longer responds. One report is in flight.
-/// Meanwhile, the changes of each node are combined. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Reports a follower's session changes to the leader and detects when the leader stops responding. Only one report is in flight at a time;
+/// further changes are coalesced per node. This is a deterministic state machine with no clock or I/O. It is not thread-safe.
 /// </summary>
-/// <param name="heartbeats">Knows the heartbeat period.</param>
+/// <param name="heartbeats">Provides the heartbeat period.</param>
 /// <param name="outputs">Receives the reports.</param>
 internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs outputs)
 {
@@ -19,16 +19,16 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
     private DateTimeOffset? _nextReport;
     private DateTimeOffset? _deadline;
 
-    // The version that the leader had at an earlier response.
+    // The leader's index from an earlier response, which this manager must catch up to.
     private ulong _awaitedIndex;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_nextReport, _deadline);
 
-    /// <summary>Starts to wait for a leader, unless this manager already waits.</summary>
+    /// <summary>Starts the timeout for hearing from a leader, unless it is already running.</summary>
     public void ExpectLeader(DateTimeOffset now) => _deadline ??= now + heartbeats.Period;
 
-    /// <summary>A link to the leader is open. The leader knows nothing about earlier links.</summary>
+    /// <summary>Reports all connected sessions on a new link, since the leader keeps nothing from earlier links.</summary>
     public void OnOpened(IEnumerable<NodeSession> connected, DateTimeOffset now)
     {
         _isOpen = true;
@@ -56,9 +56,9 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
     }
 
     /// <summary>Processes the response to a report.</summary>
-    /// <param name="leaderIndex">The version of the leader's state.</param>
-    /// <param name="ownIndex">The version of this manager's state.</param>
-    /// <returns>True if this manager may serve nodes. A manager that stays behind would not send them their new tasks.</returns>
+    /// <param name="leaderIndex">The leader's committed index.</param>
+    /// <param name="ownIndex">This manager's committed index.</param>
+    /// <returns>True if this manager is caught up enough to serve nodes. A lagging manager would not deliver their new tasks.</returns>
     public bool OnResponse(ulong leaderIndex, ulong ownIndex, DateTimeOffset now)
     {
         if (!_isOpen)
@@ -77,13 +77,13 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
             return false;
         }
 
-        // The leader can fail just before the next report.
+        // Include a full report period, since the leader may fail just before the next report.
         _awaitedIndex = leaderIndex;
         _deadline = now + heartbeats.ReportPeriod + heartbeats.Period;
         return true;
     }
 
-    /// <summary>The link has ended. This manager continues to wait for a leader.</summary>
+    /// <summary>Called when the link closes. The leader timeout keeps running.</summary>
     public void OnClosed()
     {
         _isOpen = false;
@@ -92,7 +92,7 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
         _isQueued.Clear();
     }
 
-    /// <summary>Closes the link and stops waiting. The leader then no longer expects this manager to watch any node.</summary>
+    /// <summary>Closes the link and cancels the leader timeout. The leader then stops relying on this manager to monitor nodes.</summary>
     public void Stop()
     {
         if (_isOpen)

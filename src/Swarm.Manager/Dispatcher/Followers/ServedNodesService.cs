@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service with which the leader receives what followers know about their nodes. Thread-safe.</summary>
+/// <summary>The gRPC service through which followers report on their nodes to the leader. This type is thread-safe.</summary>
 internal sealed class ServedNodesService(StoreWriter writer, LeaderMachineRunner runner, DispatcherMachine machine, string managerNodeId)
     : ServedNodes.ServedNodesBase
 {

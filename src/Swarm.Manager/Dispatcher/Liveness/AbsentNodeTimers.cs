@@ -8,22 +8,22 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Waits on the leader for the nodes that no manager serves. If a node stays DOWN for a long time, its tasks become ORPHANED. It belongs to
-/// one leadership term. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Tracks reconnect deadlines on the leader for nodes that no manager is serving, and marks tasks ORPHANED when their node stays DOWN too
+/// long. Scoped to one leadership term. Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="managerNodeId">The node id of this manager. Written task statuses contain it.</param>
-/// <param name="heartbeats">Knows the heartbeat period.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="managerNodeId">This manager's node ID, recorded in the task statuses it writes.</param>
+/// <param name="heartbeats">Supplies the heartbeat period.</param>
 /// <param name="outputs">Receives the writes.</param>
 internal sealed class AbsentNodeTimers(DispatcherOptions options, string managerNodeId, Heartbeats heartbeats, DispatcherOutputs outputs)
 {
-    // The tasks of a DOWN node are checked again, because a write can fail and a task can be assigned late.
+    // Recheck a DOWN node's tasks, since a write may fail or a task may be assigned late.
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromMinutes(1);
 
-    // The minimum number of periods for the last nodes to connect to a new leader. An agent waits at most 8 s between two attempts.
+    // The minimum number of heartbeat periods that stragglers get to reconnect. Agents back off for at most 8 seconds.
     private const int LastNodesGrace = 2;
 
-    // Both queues have the node id as key.
+    // Both queues are keyed by node ID.
     private readonly TimerQueue<string> _absent = new();
     private readonly TimerQueue<string> _orphans = new();
 
@@ -32,12 +32,12 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
     private int _watched;
     private DateTimeOffset _leadingSince;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(heartbeats.Postpone(_absent.Next), _orphans.Next);
 
     /// <summary>
-    /// Starts to watch a node after a change of leader. The node gets extra time, because all nodes of the former leader can connect at
-    /// the same time. The extra time ends when managers serve nearly all nodes.
+    /// Starts watching a node after a leader change. The node gets a longer grace period because all of the former leader's nodes may
+    /// reconnect simultaneously. The period is shortened once nearly all nodes are back.
     /// </summary>
     public void Watch(Node node, DateTimeOffset now)
     {
@@ -58,7 +58,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
         }
     }
 
-    /// <summary>A manager serves a node. From now on, that manager waits for the heartbeats.</summary>
+    /// <summary>Records that a node has connected to a manager, which takes over monitoring its heartbeats.</summary>
     public void OnConnected(string nodeId, DateTimeOffset now)
     {
         _absent.Cancel(nodeId);
@@ -75,16 +75,16 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
         _expected.Clear();
     }
 
-    /// <summary>Starts to watch a node whose manager no longer reports.</summary>
+    /// <summary>Starts watching a node whose manager has stopped reporting.</summary>
     /// <param name="isRestarting">True if the node has announced a restart.</param>
-    /// <param name="alive">The latest time at which its manager can have received a heartbeat.</param>
+    /// <param name="alive">The latest time its manager could have received a heartbeat.</param>
     public void OnManagerLost(string nodeId, bool isRestarting, DateTimeOffset alive, DateTimeOffset now) =>
         _absent.Set(nodeId, isRestarting ? now + heartbeats.GetRestartTime(options.HeartbeatGraceMultiplier) : GetDeadline(alive, now));
 
-    /// <summary>Checks whether no manager serves a node, and the node still has time to connect.</summary>
+    /// <summary>Checks whether a node has no manager but is still within its grace period.</summary>
     public bool IsAwaited(string nodeId) => _absent.IsSet(nodeId);
 
-    /// <summary>Processes a new version of a node.</summary>
+    /// <summary>Starts or cancels the orphan timer when a node changes.</summary>
     public void OnNodeChanged(Node node, DateTimeOffset now)
     {
         if (!IsDown(node))
@@ -93,7 +93,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
         }
         else if (!_orphans.IsSet(node.Id))
         {
-            // The stored time comes from the system clock, which can have jumped since the start of this manager.
+            // Ignore the stored timestamp, because the system clock may have jumped since this manager started.
             _orphans.Set(node.Id, now + DispatcherOptions.OrphanDelay);
         }
     }
@@ -127,7 +127,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
 
     private static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
 
-    // After a network failure, all nodes connect within some seconds. So the last nodes get more time from now on.
+    // After a network outage, nodes reconnect within seconds of each other, so give stragglers a minimum grace period from now.
     private DateTimeOffset GetDeadline(DateTimeOffset alive, DateTimeOffset now)
     {
         DateTimeOffset due = alive + (heartbeats.Period * options.HeartbeatGraceMultiplier);
@@ -135,14 +135,13 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
         return due > min ? due : min;
     }
 
-    // Use the time of the last write to the node as the start of the downtime. It is the same for every leader, so a change of leader does
-    // not restart the delay.
+    // Measure downtime from the node's last write. Every leader sees the same timestamp, so a leader change does not restart the delay.
     private void StartOrphanTimer(Node node, DateTimeOffset now)
     {
         DateTimeOffset since = node.Meta?.UpdatedAt.ToTime() ?? now;
         DateTimeOffset due = (since < now ? since : now) + DispatcherOptions.OrphanDelay;
 
-        // A timer in the past would look like a pause of this manager.
+        // A due time in the past would make this manager appear to have stalled.
         _orphans.Set(node.Id, due > now ? due : now);
     }
 

@@ -2,40 +2,39 @@
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides that the program of a node has ended: its connection closed, and the node did not connect again within one second. The kernel
-/// closes the connections of a process that dies, so this is known long before heartbeats are missing. Deterministic state machine without
-/// clock or I/O. Not thread-safe.
+/// Infers that a node's process has exited when its connection closes and it does not reconnect within one second. The kernel closes a dead
+/// process's connections, so this is much faster than a heartbeat timeout. Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Connections also close for other reasons. In case of doubt, this class decides nothing, and missing heartbeats decide later.
+/// Connections close for other reasons too, so ambiguous cases are left to the heartbeat timeout.
 /// <list type="bullet">
-/// <item>The second starts again when another node loses its connection or returns. After a reset of many connections, some nodes are slow.</item>
-/// <item>It also starts again if a timer is late. This manager was paused or overloaded, so new connections may be waiting.</item>
-/// <item>Most of the other nodes must be connected. Otherwise the reason is probably the network.</item>
+/// <item>The wait restarts when another node disconnects or reconnects, because some nodes are slow to return after a mass reset.</item>
+/// <item>It also restarts if the timer fires late, because a paused or overloaded manager may have connections queued.</item>
+/// <item>Most other nodes must be connected. Otherwise, the network is the likely cause.</item>
 /// </list>
 /// </remarks>
 internal sealed class ClosedConnections
 {
-    // The second has several steps. One long timer would not show a pause that ends shortly after the timer is due.
+    // Wait in several steps, because a single timer would miss a stall that finishes just after its due time.
     private const int Steps = 4;
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
 
-    // The key is the node id. The value is true if the closed connection can mean that the program has ended.
+    // Keyed by node ID. The value is true if the disconnect could indicate a process exit.
     private readonly SortedDictionary<string, bool> _missing = new(StringComparer.Ordinal);
     private int _stepsLeft;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
-    /// <summary>The connection of a node closed without an announcement.</summary>
-    /// <param name="mayHaveEnded">False if the node only counts as missing, and is never a result of <see cref="OnTimer"/>.</param>
+    /// <summary>Records that a node's connection closed unexpectedly.</summary>
+    /// <param name="mayHaveEnded">False to count the node as missing without ever returning it from <see cref="OnTimer"/>.</param>
     public void Add(string nodeId, bool mayHaveEnded, DateTimeOffset now)
     {
         _missing[nodeId] = mayHaveEnded;
         Wait(Steps, now);
     }
 
-    /// <summary>A node connected, is DOWN, or was removed.</summary>
+    /// <summary>Stops tracking a node that reconnected, went DOWN, or was removed.</summary>
     public void Remove(string nodeId, DateTimeOffset now)
     {
         if (_missing.Remove(nodeId))
@@ -46,7 +45,7 @@ internal sealed class ClosedConnections
 
     /// <summary>Processes the timer if it is due.</summary>
     /// <param name="connectedNodes">The number of nodes with an open session stream.</param>
-    /// <returns>The nodes whose programs have ended.</returns>
+    /// <returns>The nodes whose processes are presumed to have exited.</returns>
     public IReadOnlyList<string> OnTimer(int connectedNodes, DateTimeOffset now)
     {
         if (NextTimer is not { } due || due > now)

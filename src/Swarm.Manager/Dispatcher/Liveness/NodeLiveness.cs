@@ -11,16 +11,17 @@ using State = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Knows on the leader which manager serves each node, and decides the status of all nodes. It belongs to one leadership term.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// Tracks which manager serves each node and determines every node's status. Runs on the leader for one leadership term. Deterministic,
+/// with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Somebody waits for each node that is not DOWN: the manager that serves it waits for heartbeats, otherwise <see cref="AbsentNodeTimers"/> waits
-/// for a connection. Each follower reports on one stream, its <i>link</i>. The sessions of the leader have a link without a stream.
+/// Every node that is not DOWN has a deadline: either its manager is waiting for a heartbeat, or <see cref="AbsentNodeTimers"/> is waiting
+/// for it to connect. Each follower reports over a single stream, called its <i>link</i>. The leader's local sessions use a link with no
+/// stream.
 /// </remarks>
 internal sealed class NodeLiveness
 {
-    /// <summary>The number of the link with the sessions of this manager. No stream has this number.</summary>
+    /// <summary>The link ID for this manager's local sessions. Never used as a stream ID.</summary>
     public const long OwnLink = 0;
 
     private readonly SortedDictionary<long, Link> _links = [];
@@ -33,7 +34,9 @@ internal sealed class NodeLiveness
     private readonly NodeStatusWrites _statuses;
     private int _connected;
 
-    /// <summary>Starts a leadership term. It writes nothing: all nodes keep their status until they miss their time to connect.</summary>
+    /// <summary>
+    /// Starts a leadership term without writing anything. Nodes keep their status until they miss their reconnect deadline.
+    /// </summary>
     public NodeLiveness(
         DispatcherOptions options,
         string managerNodeId,
@@ -54,22 +57,22 @@ internal sealed class NodeLiveness
         }
     }
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
         TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
 
-    /// <summary>How often a node missed its heartbeats without an announced shutdown.</summary>
+    /// <summary>Gets the number of times a node has timed out without announcing a shutdown.</summary>
     public long LostNodes { get; private set; }
 
-    /// <summary>A follower has opened its link.</summary>
+    /// <summary>Registers a link opened by a follower.</summary>
     public void OpenLink(long stream, string managerId, DateTimeOffset now)
     {
         _links.Add(stream, new Link(managerId) { LastReport = now });
         _silentLinks.Set(stream, now + _heartbeats.Period);
     }
 
-    /// <summary>Processes a report of a manager. Ignores a link that is closed.</summary>
-    /// <returns>The nodes of this manager that have connected to another manager since its last report.</returns>
+    /// <summary>Processes a manager's report. Reports on closed links are ignored.</summary>
+    /// <returns>The reporting manager's nodes that have moved to another manager since its last report.</returns>
     public IReadOnlyList<string> OnReport(long number, IEnumerable<ServedNodeChange> changes, IStoreReader view, DateTimeOffset now)
     {
         if (!_links.TryGetValue(number, out Link? link))
@@ -90,7 +93,9 @@ internal sealed class NodeLiveness
         return moved;
     }
 
-    /// <summary>A link has ended. Its manager may still run, so its nodes keep their status. Ignores other streams.</summary>
+    /// <summary>
+    /// Handles a closed link. Its nodes keep their status because the manager may still be running. Other streams are ignored.
+    /// </summary>
     public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         if (_links.TryGetValue(stream, out Link? link))
@@ -99,7 +104,7 @@ internal sealed class NodeLiveness
         }
     }
 
-    /// <summary>The process of a manager has ended. So the connections of its nodes have closed.</summary>
+    /// <summary>Treats a manager's nodes as disconnected after its process exits.</summary>
     public void OnManagerEnded(IEnumerable<string> nodeIds, IStoreReader view, DateTimeOffset now)
     {
         foreach (string nodeId in nodeIds.Where(_absentNodes.IsAwaited))
@@ -119,7 +124,9 @@ internal sealed class NodeLiveness
         _statuses.PostNext(view);
     }
 
-    /// <summary>The port of the former leader is closed. So its node does not get the extra time for the tasks inside its program.</summary>
+    /// <summary>
+    /// Handles the former leader's port being found closed, so that its in-process tasks need not wait out the grace period.
+    /// </summary>
     public void OnFormerLeaderEnded(string nodeId, IStoreReader view, DateTimeOffset now)
     {
         if (view.Get<Node>(nodeId) is { Status.State: State.Ready } && _absentNodes.IsAwaited(nodeId))
@@ -128,7 +135,7 @@ internal sealed class NodeLiveness
         }
     }
 
-    /// <summary>Processes a new version of a node.</summary>
+    /// <summary>Updates the orphan timer when a node changes.</summary>
     public void OnNodeChanged(Node node, DateTimeOffset now) => _absentNodes.OnNodeChanged(node, now);
 
     /// <summary>Forgets a node that was removed from the cluster.</summary>
@@ -140,7 +147,7 @@ internal sealed class NodeLiveness
         _statuses.Remove(nodeId);
     }
 
-    /// <summary>Processes the result of a write. Ignores results of other writes.</summary>
+    /// <summary>Handles a completed status write. Unrelated writes are ignored.</summary>
     public void OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now) =>
         _statuses.OnPosted(write, error, view, now);
 
@@ -170,7 +177,7 @@ internal sealed class NodeLiveness
         _statuses.PostNext(view);
     }
 
-    /// <summary>Closes the links of all followers, because the leadership term has ended.</summary>
+    /// <summary>Closes all follower links at the end of the leadership term.</summary>
     public void CloseLinks()
     {
         foreach (long stream in _links.Keys.Where(static number => number != OwnLink))
@@ -184,8 +191,8 @@ internal sealed class NodeLiveness
 
     private void OnChange(Link link, ServedNodeChange change, DateTimeOffset now)
     {
-        // The reports of two managers can arrive in any order. If the wrong manager gets the node, the other manager closes its stream. The
-        // node then connects again, and so corrects the error. Until then, the node does not count as lost.
+        // Reports from two managers can arrive in either order. If the node is attributed to the wrong one, the other closes its stream,
+        // and the resulting reconnect corrects the mistake. The node is not considered lost in the meantime.
         string nodeId = change.NodeId;
         NodeStatus status = change.Status;
         StatusReason reason = status.GetReason();
@@ -262,7 +269,7 @@ internal sealed class NodeLiveness
         {
             (_, bool isConnected, StatusReason reason, _) = Forget(nodeId)!;
 
-            // A node that has left after its announcement is already DOWN.
+            // A node that disconnected after announcing its shutdown is already DOWN.
             if (isConnected || reason != StatusReason.NodeStopping)
             {
                 _absentNodes.OnManagerLost(nodeId, reason == StatusReason.NodeRestarting, alive < now ? alive : now, now);

@@ -8,11 +8,10 @@ using NodeWrite = Swarm.Manager.DispatcherCommand.NodeWrite;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Writes the status of nodes to the store. Only one write is in flight, so an earlier status cannot overwrite a later status. Meanwhile,
-/// new statuses wait, and the statuses of one node are combined. After an error, a status is written again until it is stored.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// Writes node statuses to the store, one write at a time so that an older status cannot overwrite a newer one. Pending statuses are
+/// coalesced per node, and failed writes are retried until they succeed. Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
+/// <param name="options">The validated options.</param>
 /// <param name="outputs">Receives the writes.</param>
 internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutputs outputs)
 {
@@ -20,7 +19,7 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    // When many nodes connect one after the other, each would otherwise need its own log entry, and a flush on all managers.
+    // Without a pause, each node in a burst of connections would cost a log entry and a flush on every manager.
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly SortedDictionary<string, NodeWrite> _waiting = new(StringComparer.Ordinal);
@@ -28,24 +27,24 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     private long _write;
     private bool _isBehind;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Adds a status. Call <see cref="PostNext"/> to write it.</summary>
     /// <param name="state">The new state.</param>
-    /// <param name="message">The reason of the state. Can be empty.</param>
-    /// <param name="addr">The new address. Null if it does not change.</param>
-    /// <param name="description">The new description. Null if it does not change.</param>
+    /// <param name="message">The reason for the state. May be empty.</param>
+    /// <param name="addr">The new address, or null if unchanged.</param>
+    /// <param name="description">The new description, or null if unchanged.</param>
     public void Add(string nodeId, NodeStatus.Types.State state, string message, string? addr = null, NodeDescription? description = null)
     {
         NodeWrite? waiting = _waiting.GetValueOrDefault(nodeId);
         _waiting[nodeId] = new NodeWrite(nodeId, state, message, addr ?? waiting?.Addr, description ?? waiting?.Description);
     }
 
-    /// <summary>Removes the waiting status of a node that was removed.</summary>
+    /// <summary>Discards a removed node's pending status.</summary>
     public void Remove(string nodeId) => _waiting.Remove(nodeId);
 
-    /// <summary>Writes the waiting statuses, unless a write is in flight or the delay after a write is not over.</summary>
+    /// <summary>Writes the pending statuses, unless a write is in flight or the delay between writes has not elapsed.</summary>
     public void PostNext(IStoreReader view)
     {
         if (_write != 0 || NextTimer is not null || _waiting.Count == 0)
@@ -73,11 +72,11 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     }
 
     /// <summary>
-    /// Processes the result of a write, and writes the next statuses; in a large cluster after a pause. After an error, the same statuses are
-    /// written again later. Ignores results of other writes.
+    /// Handles a completed write and starts the next one, pausing first in large clusters. Failed statuses are retried later. Unrelated
+    /// writes are ignored.
     /// </summary>
-    /// <param name="write">The number of the write.</param>
-    /// <param name="error">The error. Null after success.</param>
+    /// <param name="write">The write ID.</param>
+    /// <param name="error">The error, or null on success.</param>
     /// <param name="view">The latest state.</param>
     public void OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now)
     {
@@ -117,12 +116,12 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
         }
     }
 
-    // One status can be the reason why a write always fails. So a status with many errors is written alone, after all other statuses.
+    // One bad status can fail every batch it is in, so a status that keeps failing is written alone, after the others.
     private int GetExtraRetries(NodeWrite write) => Math.Max(0, write.Retries - options.NodeWriteRetries);
 
     private void Retry(NodeWrite failed)
     {
-        // Keep a newer status of the same node, and add only the values that it does not set.
+        // If the node has a newer status, keep it and fill in only the values it leaves unset.
         NodeWrite newest = _waiting.GetValueOrDefault(failed.NodeId, failed);
         _waiting[failed.NodeId] = newest with
         {

@@ -8,13 +8,13 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The data of secrets that come from drivers. Each task gets its own data, under an id that contains the ids of the secret and the task.
-/// SwarmKit's agents search for this id first. The data exists only in the memory of the node's manager, while the task needs it.
-/// Deterministic state machine without clock or I/O. Not thread-safe.
+/// Fetches secret values from drivers. Each task gets a separate value under a combined secret and task ID, which SwarmKit agents look up
+/// first. Values are held only in memory on the node's manager, for as long as the task needs them. Deterministic, with no clock or I/O.
+/// Not thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="managerNodeId">The node id of this manager. Written task statuses contain it.</param>
-/// <param name="outputs">Receives the requests to drivers, and the writes.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="managerNodeId">This manager's node ID, recorded in the task statuses it writes.</param>
+/// <param name="outputs">Receives driver requests and writes.</param>
 internal sealed class DriverSecrets(DispatcherOptions options, string managerNodeId, DispatcherOutputs outputs)
 {
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
@@ -25,18 +25,20 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     private readonly TimerQueue<string> _retries = new();
     private long _lastRequest;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _retries.Next;
 
-    /// <summary>Gets the id under which a task receives its own data of a secret.</summary>
+    /// <summary>Gets the task-specific ID of a secret.</summary>
     public static string GetId(string secretId, string taskId) => secretId + "." + taskId;
 
-    /// <summary>Gets the ids of the secrets that a task receives. Requests the data of secrets that have a driver.</summary>
-    /// <param name="dependencies">The secrets and configs in the spec of the task.</param>
+    /// <summary>Resolves the secret IDs to send with a task, and requests values for driver-backed secrets.</summary>
+    /// <param name="dependencies">The secrets and configs in the task spec.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="mayRun">Whether the node may have received the task from its last manager. Then an error of the driver does not reject
-    /// the task before <see cref="OnReported"/>.</param>
-    /// <returns>The same list if no secret has a driver.</returns>
+    /// <param name="mayRun">
+    /// Whether the node may have received the task from its previous manager. If so, driver errors cannot reject the task until
+    /// <see cref="OnReported"/> shows that it has not started.
+    /// </param>
+    /// <returns>The resolved keys, or the original list if no secret uses a driver.</returns>
     public IReadOnlyList<DependencyKey> Resolve(ClusterTask task, IReadOnlyList<DependencyKey> dependencies, IStoreReader view, bool mayRun)
     {
         DependencyKey[]? resolved = null;
@@ -54,19 +56,19 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         return resolved ?? dependencies;
     }
 
-    /// <summary>Gets a secret with the data for one task. Null if it is unknown, or if the driver has not responded yet.</summary>
+    /// <summary>Gets a task-specific secret, or null if it is unknown or the driver has not responded yet.</summary>
     public Secret? Find(string id) => _entries.GetValueOrDefault(id)?.Value;
 
-    /// <summary>Checks whether a task must wait for a driver.</summary>
+    /// <summary>Checks whether a task is waiting for a driver.</summary>
     public bool IsWaiting(string taskId) =>
         _keysByTask.TryGetValue(taskId, out List<string>? keys) && keys.Exists(key => _entries[key].Value is null);
 
-    /// <summary>A node reported the state of a task.</summary>
+    /// <summary>Handles a task state reported by a node.</summary>
     public void OnReported(string taskId, TaskState state)
     {
         if (state <= TaskState.Accepted && _keysByTask.TryGetValue(taskId, out List<string>? keys))
         {
-            // The node has not started the task, so an error of the driver can reject the task from now on.
+            // The node has not started the task, so it is now safe to reject it on a driver error.
             foreach (string key in keys)
             {
                 _entries[key].MayRun = false;
@@ -74,11 +76,11 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         }
     }
 
-    /// <summary>Processes the response of a driver.</summary>
-    /// <param name="request">The number of the request.</param>
-    /// <param name="error">The error. Null after success.</param>
+    /// <summary>Processes a driver's response.</summary>
+    /// <param name="request">The request ID.</param>
+    /// <param name="error">The error, or null on success.</param>
     /// <param name="view">The latest state.</param>
-    /// <returns>The task that can continue. Null if there is none.</returns>
+    /// <returns>The task that can now proceed, or null.</returns>
     public ClusterTask? OnResponse(long request, ByteString data, string? error, IStoreReader view, DateTimeOffset now)
     {
         if (!_inFlight.Remove(request, out string? key))
@@ -110,7 +112,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         return entry?.Value is null ? null : task;
     }
 
-    /// <summary>Deletes the data of a task that no longer needs it.</summary>
+    /// <summary>Discards a task's secret values once it no longer needs them.</summary>
     public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
         if (after is not null && TaskAssignments.NeedsDependencies(after))
@@ -129,10 +131,10 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         }
     }
 
-    /// <summary>A write ended, with or without an error. Ignores other writes.</summary>
+    /// <summary>Handles the success or failure of a write that rejects a task. Unrelated writes are ignored.</summary>
     public void OnPosted(long write, DateTimeOffset now)
     {
-        // After an error, or if the node started the task in the meantime, the task still needs the data.
+        // The task still needs the secret if the write failed or the node has since started it.
         if (_rejections.Remove(write, out string? key) && _entries.ContainsKey(key))
         {
             _retries.Set(key, now + options.SecretRetryDelay);
@@ -150,7 +152,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         RequestNext(view);
     }
 
-    /// <summary>Deletes all data. The responses to the requests in flight are then ignored.</summary>
+    /// <summary>Discards all secret values. Responses to in-flight requests will be ignored.</summary>
     public void Clear()
     {
         _entries.Clear();
@@ -193,8 +195,8 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         }
     }
 
-    // A task that its node has not started is rejected. So its service shows the reason, and the restart policy decides what happens next.
-    // A task that the node already runs can continue without the data: its node received it from its last manager.
+    // Reject a task that has not started, so that its service shows the reason and the restart policy applies. A running task can continue,
+    // because its node already got the secret from its previous manager.
     private void Fail(string key, ClusterTask task, string reason, DateTimeOffset now)
     {
         if (!_entries[key].MayRun && DispatcherCommand.RejectTask.CanBeRejected(task))

@@ -4,14 +4,17 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>Gets the data of secrets from another program, for example from a vault. The leader calls it once for each task.</summary>
+/// <summary>
+/// Retrieves secret values from an external source, such as a vault. The manager serving a task's node calls the driver separately for each
+/// task.
+/// </summary>
 public interface ISecretDriver
 {
-    /// <summary>Gets the data of a secret for one task. Must not block the calling thread.</summary>
-    /// <param name="secret">The spec of the secret. It contains the name, the labels and the name of the driver. Do not change it.</param>
-    /// <param name="task">The task that needs the secret. Do not change it.</param>
-    /// <param name="cancellationToken">Cancelled when the time for the call has ended, or when the manager stops.</param>
-    /// <returns>The data: at least 1 byte, and less than 500 KiB.</returns>
-    /// <exception cref="Exception">The driver cannot provide the secret. The message becomes the error of the task.</exception>
+    /// <summary>Gets a secret's value for a task. Must not block the calling thread.</summary>
+    /// <param name="secret">The secret spec, including its name, labels and driver name. Do not modify it.</param>
+    /// <param name="task">The task that needs the secret. Do not modify it.</param>
+    /// <param name="cancellationToken">Canceled when the call times out or the manager stops.</param>
+    /// <returns>The secret value, which must be non-empty and smaller than 500 KiB.</returns>
+    /// <exception cref="Exception">The driver cannot provide the secret. The message is reported as the task's error.</exception>
     Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken);
 }

@@ -7,36 +7,36 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The workers that must not get their network keys yet. A Docker Engine starts its gossip as soon as it has the keys. If this fails, it
-/// tries again only after a minute, or never. So a new engine gets the keys after all managers had time to see the new worker, and its
-/// tasks after the keys. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Withholds network keys from new workers. A Docker Engine starts gossiping as soon as it has the keys, and retries a failure only after a
+/// minute, if at all. A new engine therefore gets its keys once all managers have had time to see it, and its tasks after that.
+/// Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item>An engine on the machine of a manager needs the gossip port. The manager closes it in this time.</item>
-/// <item>The first engines of a cluster find each other through the managers, which do not listen before.</item>
-/// <item>An engine must know its address in the network for published ports before it starts its gossip.</item>
+/// <item>An engine that shares a machine with a manager needs the gossip port, which the manager releases during the delay.</item>
+/// <item>A cluster's first engines discover each other through the managers, which listen only once they see an engine.</item>
+/// <item>An engine must know its ingress network address before it starts gossiping.</item>
 /// </list>
 /// </remarks>
-/// <param name="delay">The time for the managers, after the status of the worker is stored.</param>
+/// <param name="delay">How long to give the managers after the worker's status is stored.</param>
 internal sealed class GossipPortWaits(TimeSpan delay)
 {
     private readonly TimerQueue<string> _timers = new();
     private readonly HashSet<string> _notStored = new(StringComparer.Ordinal);
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
 
     /// <summary>Processes a new session.</summary>
     /// <param name="stored">The stored node, before the new status is written.</param>
     /// <param name="description">The new description, or null.</param>
-    /// <param name="addr">The address of the node.</param>
+    /// <param name="addr">The node's address.</param>
     /// <returns>True if the node must wait for its keys.</returns>
     public bool OnSession(Node stored, NodeDescription? description, string addr, IReadOnlyList<WeightedPeer> managers)
     {
         if (_timers.IsSet(stored.Id))
         {
-            // The node connected again while the managers still have time.
+            // The node reconnected before the delay elapsed.
             return true;
         }
 
@@ -57,7 +57,7 @@ internal sealed class GossipPortWaits(TimeSpan delay)
         return true;
     }
 
-    /// <summary>Processes a stored change of a node.</summary>
+    /// <summary>Starts the delay once the node's new status is committed.</summary>
     public void OnNodeChanged(Node node, DateTimeOffset now)
     {
         if (DockerWorkers.GetGossipAddress(node) is not null && _notStored.Remove(node.Id))
@@ -67,7 +67,7 @@ internal sealed class GossipPortWaits(TimeSpan delay)
     }
 
     /// <summary>Processes all timers that are due.</summary>
-    /// <returns>The nodes that can have the keys now.</returns>
+    /// <returns>The nodes that can now receive their keys.</returns>
     public IReadOnlyList<string> OnTimer(DateTimeOffset now) => _timers.TakeDue(now);
 
     public void Remove(string nodeId)
@@ -76,15 +76,14 @@ internal sealed class GossipPortWaits(TimeSpan delay)
         _timers.Cancel(nodeId);
     }
 
-    /// <summary>Removes all nodes.</summary>
+    /// <summary>Cancels all pending waits.</summary>
     public void Clear()
     {
         _notStored.Clear();
         _timers.Clear();
     }
 
-    // A manager can also have a host name, and an engine can connect to the manager on its own machine through a loopback address. Waiting
-    // for nothing does no harm.
+    // Assume the same machine if the manager uses a host name or the engine connected over loopback. An unnecessary wait is harmless.
     private static bool IsOnMachineOf(string manager, IPAddress worker) =>
         !IPEndPoint.TryParse(manager, out IPEndPoint? endpoint)
         || endpoint.Address.Equals(worker)

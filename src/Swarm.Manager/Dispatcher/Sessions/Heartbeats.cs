@@ -5,39 +5,37 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Waits for the heartbeats of the nodes that this manager serves. Deterministic state machine without clock or I/O. Not thread-safe.
-/// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="random">Varies the heartbeat periods.</param>
+/// <summary>Tracks heartbeat deadlines for the nodes this manager serves. Deterministic, with no clock or I/O. Not thread-safe.</summary>
+/// <param name="options">The validated options.</param>
+/// <param name="random">The source of heartbeat jitter.</param>
 internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
 {
-    // A larger cluster has a longer period, so that the managers receive no more heartbeats than from this many nodes.
+    // Beyond this many nodes, the period grows with the cluster to keep the total heartbeat rate constant.
     private const int NodesForOnePeriod = 2_500;
 
-    // From this size on, heartbeats arrive in small groups. Waking a thread costs more than processing a heartbeat.
+    // At this cluster size and above, align heartbeats into small batches. Waking a thread costs more than processing a heartbeat.
     private const int NodesForGroups = 100;
 
-    // A stored period can be thousands of years. Its multiples would then overflow.
+    // The stored period could be thousands of years, which would overflow when multiplied.
     private static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(1);
 
     private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(1);
 
-    // The key is the node id.
+    // Keyed by node ID.
     private readonly TimerQueue<string> _timers = new();
     private bool _hasGroups;
     private DateTimeOffset? _patientUntil;
 
-    /// <summary>The average time between two heartbeats of a node.</summary>
+    /// <summary>Gets the average interval between a node's heartbeats.</summary>
     public TimeSpan Period { get; private set; } = SwarmDefaults.HeartbeatPeriod;
 
-    /// <summary>The maximum time between two reports of a follower to the leader.</summary>
+    /// <summary>Gets the maximum interval between a follower's reports to the leader.</summary>
     public TimeSpan ReportPeriod => Period / 5;
 
-    /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
+    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => Postpone(_timers.Next);
 
-    /// <summary>Sets the heartbeat period from the settings and the size of the cluster.</summary>
+    /// <summary>Sets the heartbeat period from the cluster's settings and size.</summary>
     public void SetPeriod(Cluster? cluster, int nodes)
     {
         TimeSpan period = (cluster?.Spec?.Dispatcher?.HeartbeatPeriod).OrDefault(SwarmDefaults.HeartbeatPeriod);
@@ -55,8 +53,8 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     }
 
     /// <summary>
-    /// A timer has fired. If it is late, this manager was paused or overloaded, and the heartbeats may be waiting. Then no node counts as
-    /// missing for two periods. A short delay does not extend this time, so that a busy manager still notices dead nodes.
+    /// Suspends heartbeat timeouts for two periods if a timer fires late, because a paused or overloaded manager may have heartbeats
+    /// queued. Short delays do not extend the suspension, so a busy manager still detects dead nodes.
     /// </summary>
     public void OnTimerFired(TimeSpan delay, DateTimeOffset now)
     {
@@ -66,22 +64,22 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
         }
     }
 
-    /// <summary>Gets the time at which a node with a deadline counts as missing. It is later only after a pause of this manager.</summary>
+    /// <summary>Returns the effective deadline, which is extended only if this manager recently stalled.</summary>
     public DateTimeOffset? Postpone(DateTimeOffset? deadline) => deadline < _patientUntil ? _patientUntil : deadline;
 
-    /// <summary>A node opened its session stream. From now on, it must send heartbeats.</summary>
+    /// <summary>Starts expecting heartbeats from a node that opened its session stream.</summary>
     public void OnConnected(string nodeId, DateTimeOffset now) => _timers.Set(nodeId, now + (Period * options.HeartbeatGraceMultiplier));
 
-    /// <summary>A node announced that it restarts. It has more time than usual to connect again.</summary>
+    /// <summary>Gives a node that announced a restart extra time to reconnect.</summary>
     public void OnRestart(string nodeId, DateTimeOffset now) => _timers.Set(nodeId, now + GetRestartTime(options.HeartbeatGraceMultiplier));
 
-    /// <summary>Gets the time for a node that has announced a restart. It is at least a number of periods.</summary>
+    /// <summary>Gets how long a restarting node has to reconnect, which is at least the given number of heartbeat periods.</summary>
     public TimeSpan GetRestartTime(int minPeriods) =>
         Period * minPeriods > options.RestartTimeout ? Period * minPeriods : options.RestartTimeout;
 
     /// <summary>Processes a heartbeat.</summary>
-    /// <param name="isConnected">True if the session stream of the node is open. Otherwise, the heartbeat does not count.</param>
-    /// <returns>The time until the next heartbeat. It varies, so that nodes do not send heartbeats at the same time.</returns>
+    /// <param name="isConnected">Whether the node's session stream is open. If not, the heartbeat does not extend the deadline.</param>
+    /// <returns>The time until the next heartbeat, with jitter to spread nodes out.</returns>
     public TimeSpan OnHeartbeat(string nodeId, bool isConnected, DateTimeOffset now)
     {
         TimeSpan jitter = Period * options.HeartbeatJitter;

@@ -7,10 +7,12 @@ using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>The session of one node. A node keeps this object as long as this manager serves nodes, also without a session.</summary>
+/// <summary>
+/// Holds a node's session state. The object outlives individual sessions and is kept as long as this manager serves nodes.
+/// </summary>
 internal sealed class NodeSession(string nodeId)
 {
-    // Less than the time for which a node waits for a response.
+    // Shorter than the node's response timeout.
     private static readonly TimeSpan MaxHeartbeatDelay = TimeSpan.FromSeconds(2);
 
     private DateTimeOffset? _heartbeatDue;
@@ -18,25 +20,27 @@ internal sealed class NodeSession(string nodeId)
 
     public string NodeId => nodeId;
 
-    /// <summary>The id of the session. Empty if the node has none.</summary>
+    /// <summary>The session ID, or empty if the node has no session.</summary>
     public string Id { get; set; } = "";
 
-    /// <summary>The address from which the node has connected.</summary>
+    /// <summary>The address the node connected from.</summary>
     public string Address { get; set; } = "";
 
-    /// <summary>The description that the node sent with its stream, or null. Each new leader receives it, because it may not be stored yet.</summary>
+    /// <summary>
+    /// The description the node sent when it opened its stream, or null. Resent to each new leader in case it has not been stored yet.
+    /// </summary>
     public NodeDescription? Description { get; set; }
 
-    /// <summary>The message in the status of the node while it is READY. Usually empty.</summary>
+    /// <summary>The node's status message while it is READY. Usually empty.</summary>
     public string Problem { get; set; } = "";
 
-    /// <summary>False until the current leader was informed about the current stream.</summary>
+    /// <summary>Whether the current stream has been reported to the current leader.</summary>
     public bool IsReported { get; set; }
 
-    /// <summary>True if the stream can have ended because the program of the node has ended.</summary>
+    /// <summary>Whether the stream may have closed because the node's process exited.</summary>
     public bool MayHaveEnded { get; set; }
 
-    /// <summary>What the node has announced. Null if it has announced nothing.</summary>
+    /// <summary>The shutdown or restart that the node has announced, or null.</summary>
     public StatusReason? Announcement
     {
         get
@@ -54,27 +58,27 @@ internal sealed class NodeSession(string nodeId)
     public bool IsLeaving { get; set; }
 
     /// <summary>
-    /// Set if <see cref="IsLeaving"/> is only known from the stored status, which can be from before a restart of the node. A node that really
-    /// shuts down repeats its announcement after it has connected.
+    /// The deadline for confirming a shutdown. Set when <see cref="IsLeaving"/> comes only from the stored status, which may predate a node
+    /// restart. A node that is really shutting down announces it again after connecting.
     /// </summary>
     public DateTimeOffset? MustAnnounceUntil { get; set; }
 
-    /// <summary>True from the announcement that the node restarts until it connects again.</summary>
+    /// <summary>Whether the node has announced a restart and not yet reconnected.</summary>
     public bool IsRestarting { get; set; }
 
-    /// <summary>The data that the node must not get yet. See <see cref="GossipPortWaits"/>.</summary>
+    /// <summary>What is currently withheld from the node. See <see cref="GossipPortWaits"/>.</summary>
     public PortWait PortWait { get; set; }
 
-    /// <summary>Announcements of a shutdown or restart that wait until the new status is written.</summary>
+    /// <summary>Shutdown and restart announcements that are waiting for the new status to be written.</summary>
     public List<long> Announcements { get; } = [];
 
     /// <summary>The times of the latest registrations, oldest first. Limited by <see cref="DispatcherOptions.MaxRegistrations"/>.</summary>
     public Queue<DateTimeOffset> Registrations { get; } = [];
 
-    /// <summary>The number of the open stream. 0 if there is none.</summary>
+    /// <summary>The ID of the open stream, or 0 if there is none.</summary>
     public long Stream { get; set; }
 
-    /// <summary>True if the stream of the session is open.</summary>
+    /// <summary>Whether the session stream is open.</summary>
     public bool IsConnected => Stream != 0;
 
     public SessionSending Sending { get; set; }
@@ -131,35 +135,37 @@ internal sealed class NodeSession(string nodeId)
         _heartbeatDue = now + period;
     }
 
-    /// <summary>Checks whether the last heartbeat was late, or the next heartbeat is late.</summary>
+    /// <summary>Checks whether the last heartbeat was late or the next one is overdue.</summary>
     public bool HasLateHeartbeat(DateTimeOffset now) => _wasLate || IsHeartbeatOverdue(now);
 
-    /// <summary>Checks whether the next heartbeat is late.</summary>
+    /// <summary>Checks whether the next heartbeat is overdue.</summary>
     public bool IsHeartbeatOverdue(DateTimeOffset now) => now - _heartbeatDue > MaxHeartbeatDelay;
 }
 
-/// <summary>The message that is being written to the stream of a session.</summary>
+/// <summary>The send state of a session stream.</summary>
 internal enum SessionSending
 {
-    /// <summary>There is no such message.</summary>
+    /// <summary>No message is in flight.</summary>
     Idle,
 
-    /// <summary>The message has the latest content.</summary>
+    /// <summary>The message in flight is up to date.</summary>
     Latest,
 
-    /// <summary>The content has changed since then. So another message follows.</summary>
+    /// <summary>The message in flight is stale, so another will follow.</summary>
     Outdated,
 }
 
-/// <summary>The data that a node gets only after the managers have opened or closed the gossip port.</summary>
+/// <summary>Specifies what is withheld from a node until the managers have opened or released the gossip port.</summary>
 internal enum PortWait
 {
-    /// <summary>The node does not wait.</summary>
+    /// <summary>Nothing is withheld.</summary>
     None,
 
     /// <summary>The network keys.</summary>
     Keys,
 
-    /// <summary>Also the tasks. A Docker Engine never informs the others about containers that it started before it had the keys.</summary>
+    /// <summary>
+    /// The network keys and tasks. A Docker Engine never tells its peers about containers it started before it had the keys.
+    /// </summary>
     KeysAndTasks,
 }

@@ -9,13 +9,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The sessions of this manager. On the stream of its session, a node receives its own record, the managers, the root certificate and the
-/// network keys. If one of them changes, the node receives a new message. A slow node receives only the latest content. Deterministic state
-/// machine without clock or I/O. Not thread-safe.
+/// Tracks this manager's node sessions. A session stream carries the node's record, the manager list, the root certificate and the network
+/// keys, and resends them on any change. Slow nodes receive only the latest version. Deterministic, with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="options">Settings. They must be valid.</param>
-/// <param name="ids">Creates session ids.</param>
-/// <param name="outputs">Receives messages, closed streams and responses.</param>
+/// <param name="options">The validated options.</param>
+/// <param name="ids">Generates session IDs.</param>
+/// <param name="outputs">Receives messages, stream closures and responses.</param>
 internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, DispatcherOutputs outputs)
 {
     private static readonly TimeSpan AnnouncementTimeout = TimeSpan.FromSeconds(10);
@@ -31,14 +30,14 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     /// <summary>The number of nodes with an open session stream.</summary>
     public int ConnectedNodes => _byStream.Count;
 
-    /// <summary>The sessions with an open stream, in the order of their nodes.</summary>
+    /// <summary>The sessions with an open stream, ordered by node ID.</summary>
     public IEnumerable<NodeSession> Connected => _byNode.Values.Where(static s => s.IsConnected);
 
     /// <summary>Sets the managers that nodes can connect to. Call <see cref="RefreshAll"/> to send them.</summary>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers) => _managers = managers;
 
     /// <summary>Sets the latest version of the cluster. Call <see cref="RefreshAll"/> to send it.</summary>
-    /// <returns>True if something has changed that nodes receive.</returns>
+    /// <returns>True if any data sent to nodes has changed.</returns>
     public bool SetCluster(Cluster? cluster)
     {
         Cluster? before = _cluster;
@@ -48,17 +47,17 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     }
 
     /// <summary>
-    /// Connects a stream to the session of a node. If the node does not have the requested session, it gets a new session, which replaces
-    /// the previous session. Call <see cref="Refresh(string, IStoreReader)"/> to send the first message.
+    /// Attaches a stream to a node's session. If the requested session cannot be resumed, a new one replaces any previous session. Call
+    /// <see cref="Refresh(string, IStoreReader)"/> to send the first message.
     /// </summary>
-    /// <param name="stream">The number of the stream.</param>
+    /// <param name="stream">The stream ID.</param>
     /// <param name="node">The stored node.</param>
-    /// <param name="sessionId">The session to continue. Empty for a new session.</param>
+    /// <param name="sessionId">The session to resume, or empty for a new session.</param>
     /// <param name="isNew">True if the session is new.</param>
-    /// <exception cref="SwarmException">The node registered too many sessions in a short time. Nothing changes.</exception>
+    /// <exception cref="SwarmException">The node exceeded the registration rate limit. No state is changed.</exception>
     public NodeSession Open(long stream, Node node, string sessionId, DateTimeOffset now, out bool isNew)
     {
-        // A node can have its session from an earlier leadership term, or from another manager. A node that is DOWN must register again.
+        // A node may resume a session from an earlier leadership term or another manager, but a DOWN node must register again.
         bool isUnknown = !_byNode.ContainsKey(node.Id);
         NodeSession session = GetOrAdd(node.Id);
         bool mayBeFromOtherManager = _managers.Count > 1 && !session.IsConnected && session.Id != sessionId;
@@ -92,8 +91,8 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         return session;
     }
 
-    /// <summary>Returns the session of a node.</summary>
-    /// <exception cref="SwarmException">The node has no session, or the session id is wrong.</exception>
+    /// <summary>Validates and returns a node's session.</summary>
+    /// <exception cref="SwarmException">The node has no session, or the session ID does not match.</exception>
     public NodeSession Check(string nodeId, string sessionId)
     {
         if (!_byNode.TryGetValue(nodeId, out NodeSession? session) || session.Id.Length == 0)
@@ -104,8 +103,8 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         return session.Id == sessionId ? session : throw new SwarmException(SwarmErrorCode.InvalidArgument, SwarmKitTexts.SessionInvalid);
     }
 
-    /// <summary>A stream ended. The session stays valid, so the node can open a new stream for it.</summary>
-    /// <returns>The session. Null if the stream does not belong to a session.</returns>
+    /// <summary>Detaches a closed stream. The session stays valid so that the node can resume it.</summary>
+    /// <returns>The session, or null if the stream does not belong to one.</returns>
     public NodeSession? OnStreamClosed(long stream)
     {
         if (_byStream.Remove(stream, out NodeSession? session))
@@ -116,8 +115,8 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         return session;
     }
 
-    /// <summary>Ends the session of a node, because the node missed its heartbeats.</summary>
-    /// <returns>The node's data without a session.</returns>
+    /// <summary>Expires a node's session after missed heartbeats.</summary>
+    /// <returns>The node's state, with the session ID cleared.</returns>
     public NodeSession End(string nodeId)
     {
         NodeSession session = GetOrAdd(nodeId);
@@ -128,7 +127,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     }
 
     /// <summary>Closes the stream of a node that has connected to another manager. The session stays valid.</summary>
-    /// <returns>The session. Null if it had no stream.</returns>
+    /// <returns>The session, or null if it had no open stream.</returns>
     public NodeSession? Disconnect(string nodeId)
     {
         if (_byNode.GetValueOrDefault(nodeId) is not { IsConnected: true } session)
@@ -150,7 +149,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
     }
 
-    /// <summary>Ends all sessions with an error.</summary>
+    /// <summary>Terminates all sessions with an error.</summary>
     public void Clear(SwarmException error)
     {
         foreach (NodeSession session in _byNode.Values)
@@ -162,7 +161,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         _byNode.Clear();
     }
 
-    /// <summary>Responds to the announcements of a node if its stored status contains them.</summary>
+    /// <summary>Acknowledges a node's shutdown or restart announcements once its stored status reflects them.</summary>
     public void CompleteAnnouncements(Node stored)
     {
         if (
@@ -174,10 +173,10 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
     }
 
-    /// <summary>Checks whether a node must not get tasks before it has the network keys.</summary>
+    /// <summary>Checks whether a node's tasks are withheld until it has the network keys.</summary>
     public bool NeedsPortForTasks(string nodeId) => _byNode.GetValueOrDefault(nodeId) is { PortWait: PortWait.KeysAndTasks };
 
-    /// <summary>Sends the network keys to a node that had to wait for them.</summary>
+    /// <summary>Sends a node the network keys that were withheld.</summary>
     public void EndPortWait(string nodeId, IStoreReader view)
     {
         if (_byNode.TryGetValue(nodeId, out NodeSession? session))
@@ -187,7 +186,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
     }
 
-    /// <summary>Sends the latest content to a node if it is connected.</summary>
+    /// <summary>Sends an up-to-date session message to a node if it is connected.</summary>
     public void Refresh(string nodeId, IStoreReader view)
     {
         if (_byNode.TryGetValue(nodeId, out NodeSession? session))
@@ -196,7 +195,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
     }
 
-    /// <summary>Sends the latest content to all connected nodes.</summary>
+    /// <summary>Sends an up-to-date session message to all connected nodes.</summary>
     public void RefreshAll(IStoreReader view)
     {
         foreach (NodeSession session in _byNode.Values)
@@ -205,7 +204,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
     }
 
-    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    /// <summary>Handles a completed stream write, sending another message if the last one is stale.</summary>
     public void OnDrained(long stream, IStoreReader view)
     {
         if (_byStream.TryGetValue(stream, out NodeSession? session))

@@ -6,17 +6,17 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Finds the networks of an object, and chooses its addresses. Changes nothing that is stored.</summary>
+/// <summary>Resolves an object's networks and chooses its addresses, without modifying the store.</summary>
 internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting, ChosenNumbers choices)
 {
     private static readonly bool[] Families = [false, true];
 
     /// <summary>Finds the networks that an object needs: first the ingress network, then the others in the requested order.</summary>
-    /// <param name="head">The state.</param>
+    /// <param name="head">The current state.</param>
     /// <param name="needsIngress">Whether the object needs the ingress network.</param>
-    /// <param name="requested">The other networks, with their ids or names.</param>
-    /// <param name="found">Receives each network once.</param>
-    /// <returns>The reason why the object must wait. Null if all networks exist and are allocated.</returns>
+    /// <param name="requested">The other networks, by ID or name.</param>
+    /// <param name="found">Receives the networks, without duplicates.</param>
+    /// <returns>The reason the object must wait, or null if all networks exist and are allocated.</returns>
     public Shortage? FindNetworks(
         IStoreReader head,
         bool needsIngress,
@@ -62,13 +62,13 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
             );
     }
 
-    /// <summary>Chooses one address of each family that the network has.</summary>
-    /// <param name="owner">The object that gets the addresses.</param>
-    /// <param name="requested">The addresses that a user requested. Other addresses are chosen automatically.</param>
+    /// <summary>Chooses an address for each of the network's address families.</summary>
+    /// <param name="owner">The object to allocate addresses for.</param>
+    /// <param name="requested">The addresses the user requested. The rest are chosen automatically.</param>
     /// <param name="reserve">The number of addresses that must stay free.</param>
-    /// <param name="key">The key for an object that waits for any address.</param>
+    /// <param name="key">The wait key to use if the network has no free address.</param>
     /// <param name="chosen">Receives the addresses, IPv4 first, for example <c>10.0.1.5/24</c>.</param>
-    /// <returns>The reason why the object must wait. Null if it gets all addresses.</returns>
+    /// <returns>The reason the object must wait, or null on success.</returns>
     public Shortage? Choose(
         AllocatedNetwork entry,
         NumberOwner owner,
@@ -144,10 +144,10 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
     }
 }
 
-/// <summary>The next step for an object. The default value means that the object needs nothing.</summary>
-/// <param name="Write">Writes the change. Null if nothing changes.</param>
-/// <param name="Shortage">The reason why the object must wait. Null if it has everything.</param>
-/// <param name="Warning">A problem to report. Null if there is none.</param>
+/// <summary>The next allocation step for an object. The default value means there is nothing to do.</summary>
+/// <param name="Write">The write to apply, or null if nothing changes.</param>
+/// <param name="Shortage">The reason the object must wait, or null if it is fully allocated.</param>
+/// <param name="Warning">A warning to report, if any.</param>
 internal readonly record struct AllocationStep(
     IStoreObject? Subject,
     Action<IStoreTransaction>? Write = null,

@@ -7,14 +7,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks the address pools of a cluster. Thread-safe.</summary>
+/// <summary>Checks the capacity of a cluster's address pools. Thread-safe.</summary>
 public static class AddressPools
 {
-    /// <summary>Finds out whether the pools have free subnets for a new network.</summary>
-    /// <remarks>This method reads all networks. Use it for single requests of users, and not in controllers.</remarks>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="spec">The spec of the new network. Its driver must be <c>overlay</c>.</param>
-    /// <returns>The prefix length of the subnet that the network would not get. Null if the network gets all its subnets.</returns>
+    /// <summary>Checks whether the pools have enough free subnets for a new network.</summary>
+    /// <remarks>Scans all networks, so use it for individual user requests, not in controllers.</remarks>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="spec">The new network's spec, which must use the <c>overlay</c> driver.</param>
+    /// <returns>The prefix length of the first subnet that cannot be allocated, or null if they all fit.</returns>
     internal static int? FindMissingSubnet(IStoreReader state, NetworkSpec spec)
     {
         ArgumentNullException.ThrowIfNull(state);

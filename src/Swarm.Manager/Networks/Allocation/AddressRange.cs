@@ -6,21 +6,19 @@ using System.Net.Sockets;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// A range of IP addresses, for example <c>10.0.1.0/24</c>. Addresses are numbers, so that they can be compared and counted.
-/// </summary>
-/// <param name="IsIPv6">Whether the range has IPv6 addresses.</param>
+/// <summary>A CIDR range such as <c>10.0.1.0/24</c>. Addresses are stored as integers for comparison and arithmetic.</summary>
+/// <param name="IsIPv6">Whether this is an IPv6 range.</param>
 /// <param name="First">The first address.</param>
-/// <param name="PrefixLength">The number of bits that all addresses share.</param>
+/// <param name="PrefixLength">The prefix length in bits.</param>
 internal readonly record struct AddressRange(bool IsIPv6, UInt128 First, int PrefixLength)
 {
     /// <summary>The last address.</summary>
     public UInt128 Last => First | Mask(HostBits);
 
-    /// <summary>The number of bits in which the addresses differ.</summary>
+    /// <summary>The number of bits after the prefix.</summary>
     public int HostBits => (IsIPv6 ? 128 : 32) - PrefixLength;
 
-    /// <summary>Parses a range, for example <c>10.0.1.0/24</c> or <c>10.0.1.5/24</c>. Returns null if the text is invalid.</summary>
+    /// <summary>Parses CIDR notation such as <c>10.0.1.0/24</c> or <c>10.0.1.5/24</c>. Returns null if the string is invalid.</summary>
     public static AddressRange? TryParse(string text)
     {
         int slash = text.IndexOf('/', StringComparison.Ordinal);
@@ -54,10 +52,10 @@ internal readonly record struct AddressRange(bool IsIPv6, UInt128 First, int Pre
 
     public bool Contains(bool isIPv6, UInt128 address) => isIPv6 == IsIPv6 && address >= First && address <= Last;
 
-    /// <summary>Writes an address of this range as in network attachments, for example <c>10.0.1.5/24</c>.</summary>
+    /// <summary>Formats an address in the CIDR notation used by network attachments, for example <c>10.0.1.5/24</c>.</summary>
     public string Format(UInt128 address) => string.Create(CultureInfo.InvariantCulture, $"{FormatAddress(address)}/{PrefixLength}");
 
-    /// <summary>Writes an address of this range without the prefix length, for example <c>10.0.1.5</c>.</summary>
+    /// <summary>Formats an address without the prefix length, for example <c>10.0.1.5</c>.</summary>
     public string FormatAddress(UInt128 address)
     {
         Span<byte> bytes = stackalloc byte[16];

@@ -7,7 +7,7 @@ namespace Swarm.Manager;
 /// <summary>A network, its addresses, and the tasks and nodes that use it. Not thread-safe.</summary>
 internal sealed class AllocatedNetwork(string id)
 {
-    // The number of tasks on each node. Tasks without a node have an empty id.
+    // Task counts by node ID. Unassigned tasks are counted under the empty string.
     private readonly Dictionary<string, int> _tasks = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _attached = new(StringComparer.Ordinal);
     private int _taskCount;
@@ -19,30 +19,30 @@ internal sealed class AllocatedNetwork(string id)
 
     public string Id { get; } = id;
 
-    /// <summary>The stored object. Null if the network was removed, but tasks that have not stopped still use it.</summary>
+    /// <summary>The stored network, or null if it was removed while tasks were still using it.</summary>
     public Network? Network { get; set; }
 
     public string Name => Network?.Spec?.Annotations?.Name is { Length: > 0 } name ? name : Id;
 
-    /// <summary>The address ranges, IPv4 first. Empty if the network is not allocated, or exists on each node separately.</summary>
+    /// <summary>The subnets, IPv4 first. Empty if the network is unallocated or node-local.</summary>
     public IReadOnlyList<Subnet> Subnets { get; set; } = [];
 
-    /// <summary>The VXLAN numbers.</summary>
+    /// <summary>The VXLAN IDs.</summary>
     public IReadOnlyList<uint> VxlanIds { get; set; } = [];
 
-    /// <summary>Whether managers have allocated what the network needs.</summary>
+    /// <summary>Whether allocation for the network is complete.</summary>
     public bool IsAllocated => Network is { DriverState: not null, Ipam: not null };
 
-    /// <summary>Whether another network has the same VXLAN number or addresses. Only objects of an older state can cause this.</summary>
+    /// <summary>Whether the VXLAN ID or addresses collide with another network's. Only preexisting state can cause this.</summary>
     public bool HasConflict { get; private set; }
 
     /// <summary>Whether tasks or nodes use the network.</summary>
     public bool IsUsed => _taskCount > 0 || _attached.Count > 0;
 
-    /// <summary>The nodes whose balancers have addresses in this network.</summary>
+    /// <summary>The nodes that have a load balancer address on this network.</summary>
     public IReadOnlyCollection<string> AttachedNodes => _attached;
 
-    /// <summary>Adds a task. Returns true if it is the first task of its node.</summary>
+    /// <summary>Adds a task, and returns true if it is the first on its node.</summary>
     public bool AddTask(string nodeId)
     {
         int tasks = _tasks.GetValueOrDefault(nodeId) + 1;
@@ -52,7 +52,7 @@ internal sealed class AllocatedNetwork(string id)
         return tasks == 1;
     }
 
-    /// <summary>Removes a task. Returns true if it was the last task of its node.</summary>
+    /// <summary>Removes a task, and returns true if it was the last on its node.</summary>
     public bool RemoveTask(string nodeId)
     {
         int tasks = _tasks[nodeId] - 1;
@@ -87,8 +87,8 @@ internal sealed class AllocatedNetwork(string id)
     }
 
     /// <summary>
-    /// Gets the number of addresses to keep free for the balancers of nodes. Each task can be placed on a node that is not attached yet.
-    /// Without an address for its balancer, this node could not connect the task with services.
+    /// Gets how many addresses to reserve for node load balancers. Any task may land on a node that is not yet attached, and that node
+    /// needs a load balancer address to connect the task to services.
     /// </summary>
     /// <param name="nodes">The number of nodes in the cluster.</param>
     /// <param name="newTasks">The number of tasks that will be added.</param>
@@ -97,18 +97,17 @@ internal sealed class AllocatedNetwork(string id)
 
     public bool HasFamily(bool isIPv6) => Subnets.Any(s => s.Range.IsIPv6 == isIPv6);
 
-    /// <summary>Whether the network has more free addresses than the reserve, IPv4 and IPv6 each.</summary>
+    /// <summary>Checks whether each address family has more free addresses than the reserve.</summary>
     public bool HasRoom(int reserve) => HasRoom(false, reserve) && HasRoom(true, reserve);
 
-    /// <summary>Gets the owner of an address of this network. Null if there is none.</summary>
+    /// <summary>Gets the owner of an address on this network, or null if it has none.</summary>
     public NumberOwner? FindOwner(string address) =>
         Subnet.TryFind(Subnets, address, out Subnet? subnet, out UInt128 number) ? subnet.Numbers.FindOwner(number) : null;
 
     public bool IsOwner(string address, NumberOwner owner) => FindOwner(address) == owner;
 
     /// <summary>
-    /// Creates a warning when 80 % of the IPv4 addresses are in use. Creates the next one only after less than 70 % were in use. Returns
-    /// true if there is a warning that nobody took.
+    /// Raises a warning when IPv4 usage reaches 80%, and not again until it has dropped below 70%. Returns true if a warning is pending.
     /// </summary>
     public bool CheckUsage()
     {
@@ -123,7 +122,7 @@ internal sealed class AllocatedNetwork(string id)
         bool isHigh = total > UInt128.Zero && used * 5u >= total * 4u;
         if (isHigh && !_isHigh)
         {
-            // The total is not in the text: 'network inspect' also counts the gateway.
+            // Omit the total, which would disagree with 'network inspect' because that includes the gateway.
             UInt128 free = total - used;
             _warning =
                 $"network {Name} has only {free} free {(free == UInt128.One ? "address" : "addresses")}. "
@@ -134,7 +133,7 @@ internal sealed class AllocatedNetwork(string id)
         return _warning is not null;
     }
 
-    /// <summary>Sets <see cref="HasConflict"/>. A conflict also causes a warning.</summary>
+    /// <summary>Sets <see cref="HasConflict"/>, raising a warning if there is a conflict.</summary>
     public void SetConflict(bool hasConflict)
     {
         HasConflict = hasConflict;
@@ -143,7 +142,7 @@ internal sealed class AllocatedNetwork(string id)
             : null;
     }
 
-    /// <summary>Takes the warning. Null if there is none.</summary>
+    /// <summary>Returns and clears the pending warning, if any.</summary>
     public string? TakeWarning()
     {
         string? warning = _warning;

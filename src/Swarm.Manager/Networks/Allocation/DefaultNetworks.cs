@@ -8,12 +8,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Creates the networks that each cluster has from the start: <c>ingress</c> for published ports, and <c>bridge</c> and <c>host</c>, which
-/// exist on each node. Not thread-safe.
+/// Creates a cluster's default networks: <c>ingress</c> for published ports, and the node-local <c>bridge</c> and <c>host</c>. Not
+/// thread-safe.
 /// </summary>
 /// <remarks>
-/// Users can remove the ingress network, but not the other two. So these two show that the cluster already had an ingress network, and it
-/// is not created again.
+/// Users can remove the ingress network but not the other two. Their presence shows that the defaults were already created, so a removed
+/// ingress network stays removed.
 /// </remarks>
 internal sealed class DefaultNetworks : IController
 {
@@ -21,8 +21,8 @@ internal sealed class DefaultNetworks : IController
 
     public string Name => "default-networks";
 
-    /// <summary>Gets whether the cluster created a network itself, or would create it again after a restore.</summary>
-    /// <returns>True for an ingress network, and for the networks <c>bridge</c> and <c>host</c>.</returns>
+    /// <summary>Checks whether a network is one that the cluster creates automatically, including after a restore.</summary>
+    /// <returns>True for an ingress network and for the <c>bridge</c> and <c>host</c> networks.</returns>
     public static bool IsDefault(Network network)
     {
         ArgumentNullException.ThrowIfNull(network);
@@ -51,7 +51,7 @@ internal sealed class DefaultNetworks : IController
     private static bool IsPredefined(Network network) =>
         network.Spec?.Annotations is { } annotations && annotations.Labels.ContainsKey(NetworkObjects.PredefinedLabel);
 
-    // The ingress network is the first one, so it gets the first address range. SwarmKit creates the same specs.
+    // Create the ingress network first so that it gets the first subnet. The specs match SwarmKit's.
     private static void Create(IStoreTransaction tx)
     {
         if (NetworkUsers.FindIngress(tx) is null)
@@ -81,7 +81,7 @@ internal sealed class DefaultNetworks : IController
         }
     }
 
-    // A cluster that SwarmKit created can already have a network with this name.
+    // A cluster created by SwarmKit may already have a network with this name.
     private static void Add(IStoreTransaction tx, NetworkSpec spec)
     {
         if (tx.GetByName<Network>(spec.Annotations.Name) is null)

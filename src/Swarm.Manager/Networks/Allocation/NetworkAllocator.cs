@@ -8,23 +8,22 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Allocates everything that objects need in networks: address ranges, VXLAN numbers, published ports, virtual addresses, and the addresses
-/// of tasks and nodes. Then new tasks can get a node: NEW → PENDING. Not thread-safe.
+/// Allocates subnets, VXLAN IDs, published ports, virtual IPs, and task and node addresses, then moves tasks from NEW to PENDING so that
+/// they can be scheduled. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// The stored objects say what is in use. There is no other record, so a new leader continues at any point. A task keeps its addresses
-/// until its work has ended. Free numbers are used in turn, so that a released number is used again as late as possible. If something is
-/// exhausted, the task stays NEW, and its status has the reason. The task continues when something becomes free. The orchestrators create
-/// tasks without networks as PENDING, so the allocator does not have to write them again.
+/// The stored objects are the only record of what is allocated, so a new leader can take over at any point. Tasks keep their addresses
+/// until they have stopped, and values are allocated round-robin to delay reuse. If a pool is exhausted, the task stays NEW, with the
+/// reason in its status, until capacity frees up. Orchestrators create tasks without networks directly as PENDING, which saves a write.
 /// </remarks>
 internal sealed class NetworkAllocator : IController
 {
-    /// <summary>The start of the status message of a task that waits for networks. The reason follows.</summary>
+    /// <summary>The prefix added to the reason in the status of a task that is waiting for network allocation.</summary>
     public const string WaitingMessage = "waiting for networks";
 
     private const string TimerKey = "release";
 
-    // Objects need what objects of the kinds before them have.
+    // In dependency order: each kind relies on allocations for the kinds before it.
     private static readonly ObjectKind[] Kinds = [ObjectKind.Network, ObjectKind.Service, ObjectKind.Node, ObjectKind.Task];
 
     private readonly WorkQueue<string>[] _work = [.. Kinds.Select(static _ => new WorkQueue<string>())];
@@ -38,18 +37,18 @@ internal sealed class NetworkAllocator : IController
     private readonly TaskAddressPlanner _taskPlanner;
     private readonly TimeSpan _stopTimeout;
 
-    // Rejected tasks that may still run. They keep their addresses until then.
+    // Rejected tasks that may still be running. They keep their addresses until their timers expire.
     private readonly TimerQueue<string> _stopping = new();
 
     private readonly Func<string, bool> _canHelp;
 
-    // The number of services that publish a port on all nodes.
+    // The number of services that publish an ingress port.
     private int _publishers;
     private int _nodeCount;
 
     /// <summary>Creates an allocator.</summary>
-    /// <param name="options">The options. Null means the defaults.</param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <param name="options">The options, or null to use the defaults.</param>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public NetworkAllocator(OrchestrationOptions? options = null)
     {
         options ??= new OrchestrationOptions();
@@ -88,7 +87,7 @@ internal sealed class NetworkAllocator : IController
             ServiceChanged(null, service, context.Head);
         });
 
-        // If two tasks have the same address, the task that may already run keeps it.
+        // Load assigned tasks first so that they win any address conflict, since they may already be running.
         var later = new List<ClusterTask>();
         context.ForEach<ClusterTask>(task =>
         {
@@ -189,7 +188,7 @@ internal sealed class NetworkAllocator : IController
             _ => false,
         };
 
-    /// <summary>Gets whether a task needs networks before it can run on a node.</summary>
+    /// <summary>Checks whether a task needs network allocation before it can run.</summary>
     /// <returns>True if the task uses networks, or publishes ports through the ingress network.</returns>
     public static bool NeedsNetworks(ClusterTask task)
     {
@@ -200,8 +199,8 @@ internal sealed class NetworkAllocator : IController
     }
 
     /// <summary>Prepares a new task before it is stored. A task without networks becomes PENDING.</summary>
-    /// <param name="task">A task that is not stored yet. This method can modify it.</param>
-    /// <param name="service">The service of the task.</param>
+    /// <param name="task">A task that has not been stored yet. It may be modified.</param>
+    /// <param name="service">The task's service.</param>
     /// <returns>The task to store.</returns>
     internal static ClusterTask Prepare(ClusterTask task, Service service)
     {
@@ -256,7 +255,7 @@ internal sealed class NetworkAllocator : IController
         string id = (task ?? before)!.Id;
         if (before is { Networks.Count: > 0 } || task is { Networks.Count: > 0 })
         {
-            // The enforcer rejects a task before its agent can stop it. The agent does not report the end of a rejected task.
+            // The enforcer rejects a task before its agent can stop it, and the agent never reports when a rejected task exits.
             bool isStopping = task is not null && task.IsRejectedByManager() && _networks.HasTask(id);
             if (!isStopping || before?.IsRejectedByManager() != true)
             {
@@ -284,7 +283,7 @@ internal sealed class NetworkAllocator : IController
         _networks.SetNode(before, node);
         if (node is null)
         {
-            // Other nodes no longer have to leave an address for this node.
+            // Addresses no longer need to be reserved for this node.
             _waiting.Set(new NumberOwner(ObjectKind.Node, before!.Id), null);
             _waiting.SignalAll();
         }
@@ -347,7 +346,7 @@ internal sealed class NetworkAllocator : IController
         }
     }
 
-    // Objects that wait come before new tasks.
+    // Retry waiting objects before allocating new tasks.
     private bool TryGetNext(out NumberOwner next, out WorkQueue<string>? queue)
     {
         for (int i = 0; i < Kinds.Length; i++)
@@ -393,14 +392,14 @@ internal sealed class NetworkAllocator : IController
             return false;
         }
 
-        // The tasks of a service wait while the service waits.
+        // A blocked service blocks its tasks, so wake them when its wait reason changes.
         bool isNews = _waiting.Set(owner, step.Shortage);
         if (isNews)
         {
             _waiting.Signal(owner.Id);
         }
 
-        // The status of a task has the reason. Networks, services and nodes have no such status.
+        // Tasks show the reason in their status. Networks, services and nodes cannot, so report a warning instead.
         string? problem = owner.Kind == ObjectKind.Service ? _ports.CheckUsage() : step.Warning;
         if (problem is null && isNews && owner.Kind != ObjectKind.Task)
         {

@@ -9,34 +9,34 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// All networks, and the objects that own their addresses. It contains nothing that does not follow from the stored objects, so each leader
-/// builds the same index. Not thread-safe.
+/// Indexes all networks and the owners of their addresses. Derived entirely from stored objects, so every leader builds the same index. Not
+/// thread-safe.
 /// </summary>
-/// <param name="waiting">Gets a signal for each change that can help waiting objects.</param>
-/// <param name="enqueue">Called for an object that must be checked: it needs another network, or another object owns its address.</param>
+/// <param name="waiting">Signaled on any change that may unblock waiting objects.</param>
+/// <param name="enqueue">Queues an object for rechecking when it needs different networks or has an address conflict.</param>
 internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqueue)
 {
-    /// <summary>The key of objects that wait for an address range or a VXLAN number.</summary>
+    /// <summary>The wait key for objects that need a subnet or VXLAN ID.</summary>
     public const string AnyNetwork = "networks";
 
-    // Windows does not support VXLAN numbers that are also numbers of VLANs. So automatic numbers start after the last VLAN.
+    // Windows does not support VXLAN IDs in the VLAN ID range, so automatic allocation starts above it.
     private const uint FirstVxlanId = 4096;
 
     private readonly SortedDictionary<string, AllocatedNetwork> _entries = new(StringComparer.Ordinal);
 
-    /// <summary>The creation time of the object that is read at the start of a term. Null after the start.</summary>
+    /// <summary>The creation time of the object being loaded at the start of a term, or null once loading is complete.</summary>
     public DateTimeOffset? CreatedAt { get; set; }
 
     public SubnetPools Subnets { get; } = new();
 
     public NumberPool VxlanIds { get; } = new(24, FirstVxlanId, NetworkObjects.MaxVxlanId);
 
-    /// <summary>The network for published ports. Null if there is none.</summary>
+    /// <summary>The ingress network, or null if there is none.</summary>
     public AllocatedNetwork? Ingress { get; private set; }
 
     public AllocatedNetwork? Find(string id) => _entries.GetValueOrDefault(id);
 
-    /// <summary>Adds or changes a network. Returns true if it got other addresses.</summary>
+    /// <summary>Adds or updates a network. Returns true if its allocation changed.</summary>
     public bool SetNetwork(Network network)
     {
         AllocatedNetwork entry = GetOrAdd(network.Id);
@@ -111,7 +111,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
         return entry;
     }
 
-    // Attachments contain the complete network. So a new leader knows the addresses of a removed network whose tasks have not stopped.
+    // Attachments embed the whole network, which lets a new leader recover the subnets of a removed network whose tasks are still running.
     private AllocatedNetwork? GetOrLoad(NetworkAttachment attachment)
     {
         if (attachment.Network is not { Id.Length: > 0 } network || network.IsNodeLocal())
@@ -184,25 +184,24 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
 
     private const string NodesSuffix = "/nodes";
 
-    // The tasks that own addresses. A task owns them until its work has ended.
+    // The tasks that hold addresses, which they keep until they have stopped.
     private readonly Dictionary<string, ClusterTask> _tasks = new(StringComparer.Ordinal);
 
-    // The networks that the tasks of each node use.
+    // The networks used by each node's tasks.
     private readonly Dictionary<string, SortedSet<string>> _needs = new(StringComparer.Ordinal);
 
-    /// <summary>The key of objects that wait for one address.</summary>
+    /// <summary>Gets the wait key for a specific address.</summary>
     public static string AddressKey(string networkId, string address) => $"{networkId}/{address.Split('/')[0]}";
 
     /// <summary>
-    /// The key of nodes, and of tasks on fixed nodes, that wait for any address of a network. Other tasks wait with the id of the network
-    /// as the key.
+    /// Gets the wait key for nodes and preassigned tasks that need any address on a network. Other tasks use the network ID as their key.
     /// </summary>
     public static string NodesKey(string networkId) => networkId + NodesSuffix;
 
-    /// <summary>The key of services that wait for any address of a network.</summary>
+    /// <summary>Gets the wait key for services that need any address on a network.</summary>
     public static string ServicesKey(string networkId) => networkId + "/services";
 
-    /// <summary>Whether objects that wait with this key can get something. Many tasks can wait, so they are not tried in vain.</summary>
+    /// <summary>Checks whether objects waiting on a key could make progress, to avoid needlessly retrying many tasks.</summary>
     /// <param name="nodes">The number of nodes in the cluster.</param>
     public bool CanHelp(string key, int nodes)
     {
@@ -216,12 +215,12 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
             || ofNodes.HasRoom(0);
     }
 
-    /// <summary>Gets the ids of the networks that the tasks of a node use.</summary>
+    /// <summary>Gets the IDs of the networks used by a node's tasks.</summary>
     public IReadOnlyCollection<string> GetNeeds(string nodeId) => _needs.TryGetValue(nodeId, out SortedSet<string>? needs) ? needs : [];
 
     public bool HasTask(string id) => _tasks.ContainsKey(id);
 
-    /// <summary>Sets the current version of a task that owns addresses. Null means that its work has ended.</summary>
+    /// <summary>Updates a task that holds addresses. Pass null to release them once it has stopped.</summary>
     public void SetTask(string id, ClusterTask? task)
     {
         _tasks.Remove(id, out ClusterTask? before);
@@ -230,7 +229,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
             _tasks.Add(id, task);
         }
 
-        // Most changes of a task only change its state.
+        // Most task updates change only the state.
         bool isMoved = before is null || task is null || before.NodeId != task.NodeId;
         bool isChanged = !ReferenceEquals(before?.Networks, task?.Networks);
         if (!isMoved && !isChanged)
@@ -258,7 +257,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
         }
     }
 
-    /// <summary>Remembers the addresses of a task whose work has ended, so that they are used again as late as possible.</summary>
+    /// <summary>Records a stopped task's addresses to delay their reuse.</summary>
     public void RememberTask(ClusterTask task)
     {
         foreach (NetworkAttachment attachment in task.Networks)
@@ -276,7 +275,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
         }
     }
 
-    /// <summary>Sets the addresses of a node's balancers.</summary>
+    /// <summary>Updates a node's load balancer addresses.</summary>
     public void SetNode(Node? before, Node? node)
     {
         if (ReferenceEquals(before?.Attachments, node?.Attachments))
@@ -309,7 +308,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
         }
     }
 
-    /// <summary>Sets the virtual addresses of a service.</summary>
+    /// <summary>Updates a service's virtual IPs.</summary>
     public void SetService(Service? before, Service? service)
     {
         if (ReferenceEquals(before?.Endpoint, service?.Endpoint))

@@ -9,12 +9,12 @@ using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
 
 namespace Swarm.Manager;
 
-/// <summary>Gives networks their address ranges, gateways and VXLAN numbers. Stores them in the same form as SwarmKit.</summary>
+/// <summary>Assigns subnets, gateways and VXLAN IDs to networks, in SwarmKit's storage format.</summary>
 internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choices)
 {
     private const int MaxUniqueLocalAttempts = 1000;
 
-    /// <summary>Decides the next step for a network.</summary>
+    /// <summary>Plans the next allocation step for a network.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
     {
         if (head.Get<Network>(id) is not { } network || networks.Find(id) is not { } entry)
@@ -22,7 +22,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
             return default;
         }
 
-        // Tasks and nodes cannot change their addresses. So a network with a conflict can only change while nothing uses it.
+        // Tasks and nodes cannot change addresses, so a conflicting network can be reallocated only while it is unused.
         bool mustMove = entry is { HasConflict: true, IsUsed: false };
         if (entry.IsAllocated && !mustMove)
         {
@@ -45,7 +45,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         Copy(mustMove ? null : network.DriverState, options);
         List<IPAMConfig> configs = GetRanges(requested, network.Spec);
 
-        // The first number also serves a network that only has IPv6 ranges.
+        // An IPv6-only network still needs one VXLAN ID.
         var vxlanIds = new List<uint>();
         int count = Math.Max(1, configs.Count(static c => !IsIPv6(c)));
         string? problem = PlanVxlanIds(id, options.GetValueOrDefault(NetworkObjects.VxlanIdsOption, ""), count, vxlanIds)
@@ -78,9 +78,9 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         };
     }
 
-    /// <summary>Gets the ranges that a network needs. The cluster chooses ranges without a subnet, and ranges that start with 0.</summary>
-    /// <param name="requested">The ranges from the user, or null.</param>
-    /// <param name="spec">The spec of the network, or null.</param>
+    /// <summary>Gets the ranges a network needs. Those with no subnet or an all-zero address are allocated automatically.</summary>
+    /// <param name="requested">The user-specified ranges, or null.</param>
+    /// <param name="spec">The network spec, or null.</param>
     public static List<IPAMConfig> GetRanges(IPAMOptions? requested, NetworkSpec? spec)
     {
         var configs = new List<IPAMConfig>(requested?.Configs ?? []);
@@ -91,7 +91,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
 
         if (spec is { Ipv6Enabled: true })
         {
-            // Users expect IPv6 in addition to IPv4, also if they only set an IPv6 range.
+            // Users expect a dual-stack network even if they specify only an IPv6 range.
             if (configs.TrueForAll(IsIPv6))
             {
                 configs.Insert(0, new IPAMConfig { Family = AddressFamily.Ipv4 });
@@ -158,7 +158,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         return null;
     }
 
-    // Replaces each element of the list by a copy with its range and gateway.
+    // Replaces each config with a copy that has its subnet and gateway filled in.
     private string? PlanRanges(AllocatedNetwork entry, List<IPAMConfig> configs, uint vxlanId, IStoreReader head)
     {
         var reserved = new List<AddressRange>();
@@ -173,7 +173,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
                     return problem;
                 }
 
-                // The next range of the same network must not overlap.
+                // Keep this network's remaining ranges from overlapping this one.
                 networks.Subnets.Reserve(range);
                 reserved.Add(range);
                 IPAMConfig config = configs[i].WithSubnet(range.ToString());
@@ -209,7 +209,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
             return $"{config.Subnet} is not an address range. Use the form 10.0.9.0/24";
         }
 
-        // A range that starts with address 0 only requests a size, for example 0.0.0.0/26.
+        // A range with an all-zero address, such as 0.0.0.0/26, specifies only a size.
         if (requested is { } given && given.First != UInt128.Zero)
         {
             range = given;

@@ -7,14 +7,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Counts the addresses of networks. Thread-safe.</summary>
+/// <summary>Reports network address usage. Thread-safe.</summary>
 internal static class NetworkUsage
 {
-    /// <summary>Counts the addresses of a network that are in use.</summary>
-    /// <remarks>This method reads all tasks, services and nodes. Use it for single requests of users, and not in controllers.</remarks>
-    /// <returns>
-    /// The ranges, IPv4 first. Empty if the network does not exist, if it is not allocated, or if it exists on each node separately.
-    /// </returns>
+    /// <summary>Counts the addresses in use on a network.</summary>
+    /// <remarks>Scans all tasks, services and nodes, so use it for individual user requests, not in controllers.</remarks>
+    /// <returns>The usage of each subnet, IPv4 first. Empty if the network is missing, unallocated or node-local.</returns>
     public static IReadOnlyList<SubnetUsage> Get(IStoreReader state, string networkId)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -69,11 +67,10 @@ internal static class NetworkUsage
     private static long Saturate(UInt128 number) => number > (ulong)long.MaxValue ? long.MaxValue : (long)number;
 }
 
-/// <summary>The use of one address range of a network. Immutable and thread-safe.</summary>
-/// <param name="Subnet">The range.</param>
-/// <param name="Used">The number of addresses that tasks, services and nodes have.</param>
+/// <summary>Address usage for one subnet. Immutable and thread-safe.</summary>
+/// <param name="Subnet">The subnet's address range.</param>
+/// <param name="Used">The number of addresses held by tasks, services and nodes.</param>
 /// <param name="Total">
-/// The number of addresses that the cluster can give automatically. The gateway and reserved addresses are not included. Large ranges report
-/// <see cref="long.MaxValue"/>.
+/// The number of automatically assignable addresses, excluding the gateway and reserved addresses. Capped at <see cref="long.MaxValue"/>.
 /// </param>
 internal sealed record SubnetUsage(IPNetwork Subnet, long Used, long Total);

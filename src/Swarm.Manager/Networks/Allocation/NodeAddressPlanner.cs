@@ -8,19 +8,19 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Gives each node an address for its balancer in each network that its tasks use. The balancer connects tasks with services, and published
-/// ports with tasks. Stores the addresses in the same form as SwarmKit.
+/// Assigns each node a load balancer address on every network its tasks use, in SwarmKit's storage format. The load balancer routes traffic
+/// from tasks to services and from published ports to tasks.
 /// </summary>
 internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner addresses)
 {
     private static readonly NetworkAttachment Empty = new();
 
-    /// <summary>Decides the next step for a node.</summary>
-    /// <param name="id">The id of the node.</param>
+    /// <summary>Plans the next allocation step for a node.</summary>
+    /// <param name="id">The node ID.</param>
     /// <param name="publishesPorts">
-    /// Whether any service publishes a port on all nodes. Then all nodes that can connect tasks need the ingress network.
+    /// Whether any service publishes an ingress port. If so, every overlay-capable node needs the ingress network.
     /// </param>
-    /// <param name="head">The state.</param>
+    /// <param name="head">The current state.</param>
     public AllocationStep Plan(string id, bool publishesPorts, IStoreReader head)
     {
         if (head.Get<Node>(id) is not { } node)
@@ -64,7 +64,7 @@ internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner a
             isChanged = true;
         }
 
-        // Only nodes with networks need the port. So other nodes are not written.
+        // Only nodes with attachments need the VXLAN port, so skip the write for the rest.
         uint port = head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.VXLANUDPPort ?? 0;
         isChanged |= attachments.Count > 0 && OrDefault(port) != OrDefault(node.VXLANUDPPort);
         return new AllocationStep(
@@ -76,15 +76,15 @@ internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner a
 
     private static uint OrDefault(uint port) => port == 0 ? DataPath.DefaultPort : port;
 
-    // A node keeps its address while it is not ready. So its published ports work immediately when it returns. Docker Engines prepare this
-    // network reliably only before they start their gossip. So they get the address when they join, as in SwarmKit.
+    // A node keeps its ingress address while it is not ready, so that published ports work as soon as it returns. Docker Engines get theirs
+    // on joining, as in SwarmKit, because they set up ingress reliably only before gossip starts.
     private bool NeedsIngress(Node node, bool publishesPorts) =>
         (
             node.Status?.State == NodeStatus.Types.State.Ready
             && (DockerWorkers.IsDockerEngine(node) || (publishesPorts && CanConnectTasks(node)))
         ) || node.Attachments.Any(a => a.Network?.Id == networks.Ingress?.Id);
 
-    // The other nodes would only use up addresses.
+    // Addresses would be wasted on nodes without overlay support.
     private static bool CanConnectTasks(Node node) =>
         node.Description?.Engine is not { } engine || engine.HasNetworkDriver(NetworkObjects.Overlay);
 }

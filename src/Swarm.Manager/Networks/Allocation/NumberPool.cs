@@ -3,35 +3,32 @@ using Swarm.Api;
 
 namespace Swarm.Manager;
 
-/// <summary>Numbers that each have one owner: the addresses of a range, ports or VXLAN numbers. Not thread-safe.</summary>
-/// <remarks>
-/// The pool gives the next free number after the last one, and starts again at the end. So a released number is used again as late as
-/// possible.
-/// </remarks>
-/// <param name="bits">The number of bits of the largest number.</param>
-/// <param name="first">The first number that the pool gives. Objects can also own other numbers, if a user requested them.</param>
-/// <param name="last">The last number that the pool gives.</param>
+/// <summary>A pool of exclusively owned numbers, such as subnet addresses, ports or VXLAN IDs. Not thread-safe.</summary>
+/// <remarks>Numbers are allocated sequentially with wraparound, which delays reuse as long as possible.</remarks>
+/// <param name="bits">The bit width of the numbers.</param>
+/// <param name="first">The lowest number to allocate automatically. Users can explicitly request numbers outside this range.</param>
+/// <param name="last">The highest number to allocate automatically.</param>
 internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
 {
     private readonly RangeTree _used = new(bits);
     private readonly Dictionary<UInt128, NumberOwner> _owners = [];
 
-    // More objects with the same number. Only a fault of another manager, or a conflict between users, can cause them.
+    // Competing claims on numbers that already have an owner. Caused only by a faulty manager or conflicting user requests.
     private readonly Dictionary<UInt128, List<NumberOwner>> _rivals = [];
     private readonly HashSet<UInt128> _blocked = [];
     private UInt128? _lastGiven;
     private DateTimeOffset _lastGivenAt = DateTimeOffset.MinValue;
     private UInt128 _blockedInRange;
 
-    /// <summary>The number of numbers that objects can get.</summary>
+    /// <summary>The pool's capacity, excluding blocked numbers.</summary>
     public UInt128 Total => last - first + UInt128.One - _blockedInRange;
 
-    /// <summary>The number of numbers from <see cref="Total"/> that objects have.</summary>
+    /// <summary>How much of <see cref="Total"/> is allocated.</summary>
     public UInt128 Used { get; private set; }
 
     public UInt128 Free => Total - Used;
 
-    /// <summary>Excludes a number forever, for example the address of a gateway. Call it before an object has the number.</summary>
+    /// <summary>Permanently excludes a number, such as a gateway address. Must be called before the number is claimed.</summary>
     public void Block(UInt128 number)
     {
         if (_blocked.Add(number))
@@ -43,14 +40,14 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
 
     public bool IsBlocked(UInt128 number) => _blocked.Contains(number);
 
-    /// <summary>Gets the owner of a number. Null if there is none.</summary>
+    /// <summary>Gets the owner of a number, or null if it has none.</summary>
     public NumberOwner? FindOwner(UInt128 number) => _owners.TryGetValue(number, out NumberOwner found) ? found : null;
 
     public bool IsOwner(UInt128 number, NumberOwner owner) => _owners.TryGetValue(number, out NumberOwner found) && found == owner;
 
-    /// <summary>Adds an object that has a number.</summary>
-    /// <param name="owner">The object.</param>
-    /// <param name="createdAt">The creation time, if the object is read at the start of a term. Null for a new number.</param>
+    /// <summary>Records an object's claim on a number.</summary>
+    /// <param name="owner">The claiming object.</param>
+    /// <param name="createdAt">The object's creation time when loading at the start of a term, or null for a new allocation.</param>
     /// <returns>False if another object already owns the number.</returns>
     public bool Claim(UInt128 number, NumberOwner owner, DateTimeOffset? createdAt)
     {
@@ -82,8 +79,8 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
         return true;
     }
 
-    /// <summary>Removes an object that had a number. Does nothing if the object did not have it.</summary>
-    /// <returns>True if the number is free now.</returns>
+    /// <summary>Releases an object's claim on a number, if it has one.</summary>
+    /// <returns>True if the number was freed.</returns>
     public bool Release(UInt128 number, NumberOwner owner)
     {
         if (_rivals.TryGetValue(number, out List<NumberOwner>? rivals))
@@ -118,12 +115,12 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     }
 
     /// <summary>
-    /// Continues after this number, if no newer object is known. A new leader thus continues where the last leader stopped. Also call it
-    /// for objects that no longer own their number.
+    /// Moves the allocation cursor to this number unless a newer object has been seen, so that a new leader resumes where the last one left
+    /// off. Call it for objects that have released their numbers too.
     /// </summary>
     public void Remember(UInt128 number, DateTimeOffset? createdAt)
     {
-        // An object can have several numbers. It got the highest number last, except at the end of the range.
+        // If an object has several numbers, the highest was allocated last, barring wraparound.
         bool isOlder = createdAt < _lastGivenAt || (createdAt == _lastGivenAt && number < _lastGiven);
         if (IsInRange(number) && !isOlder)
         {
@@ -132,7 +129,7 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
         }
     }
 
-    /// <summary>Gets the next free number. Null if there is none.</summary>
+    /// <summary>Gets the next free number, or null if the pool is exhausted.</summary>
     public UInt128? Next()
     {
         UInt128? next = _lastGiven is { } given ? Find(given + UInt128.One) : null;
@@ -151,19 +148,19 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     private bool IsCounted(UInt128 number) => IsInRange(number) && !_blocked.Contains(number);
 }
 
-/// <summary>A stored object that has addresses, ports or other numbers.</summary>
+/// <summary>Identifies a stored object that owns addresses, ports or other numbers.</summary>
 internal readonly record struct NumberOwner(ObjectKind Kind, string Id)
 {
-    /// <summary>Names the object in messages.</summary>
+    /// <summary>Formats the owner for use in messages.</summary>
     public override string ToString() => $"{Kind.ToString().ToLowerInvariant()} {Id}";
 }
 
-/// <summary>The numbers that one decision has chosen so far, so that it does not choose a number twice. Not thread-safe.</summary>
+/// <summary>Temporarily reserves the numbers chosen during one allocation step, so that none is picked twice. Not thread-safe.</summary>
 internal sealed class ChosenNumbers
 {
     private readonly List<(NumberPool Pool, UInt128 Number)> _numbers = [];
 
-    /// <summary>Chooses the next free number of a pool. Null if there is none.</summary>
+    /// <summary>Reserves a pool's next free number, or returns null if the pool is exhausted.</summary>
     public UInt128? Next(NumberPool pool)
     {
         if (pool.Next() is not { } number)
@@ -175,14 +172,14 @@ internal sealed class ChosenNumbers
         return number;
     }
 
-    /// <summary>Adds a number that a user requested.</summary>
+    /// <summary>Reserves an explicitly requested number.</summary>
     public void Add(NumberPool pool, UInt128 number)
     {
         pool.Reserve(number);
         _numbers.Add((pool, number));
     }
 
-    /// <summary>Ends the decision. If it is stored, the objects become the owners of their numbers.</summary>
+    /// <summary>Releases the reservations. The numbers are claimed by their owners when the step is written to the store.</summary>
     public void Clear()
     {
         foreach ((NumberPool pool, UInt128 number) in _numbers)

@@ -7,12 +7,12 @@ using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 
 namespace Swarm.Manager;
 
-/// <summary>Gives services their published ports and virtual addresses. Stores them in the same form as SwarmKit.</summary>
+/// <summary>Assigns published ports and virtual IPs to services, in SwarmKit's storage format.</summary>
 internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresses, ChosenNumbers choices)
 {
     public static bool HasNetworks(ServiceSpec? service) => NetworkUsers.GetNetworks(service?.Task, service).Count > 0;
 
-    /// <summary>Decides the next step for a service.</summary>
+    /// <summary>Plans the next allocation step for a service.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
     {
         if (head.Get<Service>(id) is not { } service)
@@ -43,7 +43,7 @@ internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresse
         return new AllocationStep(service, tx => tx.Update(service.WithEndpoint(endpoint)));
     }
 
-    // SwarmKit can store the ports in another order than the spec.
+    // SwarmKit may store ports in a different order from the spec.
     private static bool IsUpToDate(Endpoint current, EndpointSpec? spec, PortConfig[] published, List<VirtualIP> virtualIps) =>
         Equals(current.Spec, spec)
         && current.Ports.Count == published.Length
@@ -59,7 +59,7 @@ internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresse
         var current = new List<PortConfig>(service.Endpoint?.Ports ?? []);
         var requested = new HashSet<(PortConfig.Types.Protocol Protocol, uint Port)>();
 
-        // Requested ports come first, so that no other port of the service gets them automatically.
+        // Reserve explicit ports first so that automatic assignment cannot take them.
         for (int i = 0; i < planned.Length; i++)
         {
             PortConfig port = service.Spec!.Endpoint.Ports[i];
@@ -126,7 +126,7 @@ internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresse
 
     private Shortage? PlanAddresses(Service service, IStoreReader head, List<VirtualIP> planned)
     {
-        // With DNS round robin, the name of the service leads to the addresses of its tasks.
+        // With DNS round-robin, the service name resolves directly to task addresses.
         if (service.Spec?.Endpoint?.Mode == EndpointSpec.Types.ResolutionMode.Dnsrr)
         {
             return null;
@@ -142,7 +142,7 @@ internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresse
         var owner = new NumberOwner(ObjectKind.Service, service.Id);
         foreach (IGrouping<string, VirtualIP> current in (service.Endpoint?.VirtualIps ?? []).GroupBy(static ip => ip.NetworkId))
         {
-            // A network that exists on each node separately has no address here, but SwarmKit stores it anyway.
+            // A node-local network has no virtual IP, but SwarmKit still stores an entry for it.
             AllocatedNetwork? entry = required.Find(r => r.Entry.Id == current.Key).Entry;
             if (entry is not null && current.All(ip => entry.Subnets.Count == 0 ? ip.Addr.Length == 0 : entry.IsOwner(ip.Addr, owner)))
             {

@@ -1,27 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager;
 
-/// <summary>The used parts of a number space. Finds the next free part of any size without reading the other parts.</summary>
+/// <summary>Tracks the used blocks in a number space, and finds the next free block of a given size without a full scan.</summary>
 /// <remarks>
-/// A part has 2ⁿ numbers and starts at a multiple of its size, as in buddy memory allocation. Its length is the number of bits that all its
-/// numbers share, as in <c>10.0.1.0/24</c>. The binary tree only has branches with used parts. So its size depends on their number, and not
-/// on the size of the number space. Parts can overlap, and a part can be added several times. Not thread-safe.
+/// As in a buddy allocator, a block holds 2ⁿ numbers and is aligned to its size. Lengths are prefix lengths, as in <c>10.0.1.0/24</c>. The
+/// binary tree is sparse, so it grows with the number of used blocks, not the size of the space. Blocks may overlap or be added more than
+/// once. Not thread-safe.
 /// </remarks>
-/// <param name="bits">The number of bits of the largest number: 0 to 128.</param>
+/// <param name="bits">The bit width of the numbers, from 0 to 128.</param>
 internal sealed class RangeTree(int bits)
 {
-    // The value of Branch.LargestFree if the branch has no free part. No part can be that small.
+    // The Branch.LargestFree value for a full branch. Greater than any real prefix length.
     private const int None = int.MaxValue;
 
     private Branch? _root;
 
-    /// <summary>Marks a part as used.</summary>
+    /// <summary>Marks a block as used.</summary>
     public void Add(UInt128 first, int length) => _root = Change(_root, 0, first, length, 1);
 
-    /// <summary>Reverts one call of <see cref="Add"/> with the same arguments.</summary>
+    /// <summary>Undoes one call to <see cref="Add"/> with the same arguments.</summary>
     public void Remove(UInt128 first, int length) => _root = Change(_root, 0, first, length, -1);
 
-    /// <summary>Whether any number of a part is used.</summary>
+    /// <summary>Checks whether any number in a block is in use.</summary>
     public bool Overlaps(UInt128 first, int length)
     {
         Branch? branch = _root;
@@ -38,10 +38,10 @@ internal sealed class RangeTree(int bits)
         return false;
     }
 
-    /// <summary>Finds the first free part of a length.</summary>
-    /// <param name="length">The length of the part.</param>
-    /// <param name="from">The lowest possible first number.</param>
-    /// <returns>The first number of the part. Null if there is no free part from this number on.</returns>
+    /// <summary>Finds the first free block with the given prefix length.</summary>
+    /// <param name="length">The prefix length.</param>
+    /// <param name="from">The number to start searching from.</param>
+    /// <returns>The block's first number, or null if no free block is found.</returns>
     public UInt128? FindFree(int length, UInt128 from) => Find(_root, 0, UInt128.Zero, length, from);
 
     private static int LargestFree(Branch? branch, int depth) => branch?.LargestFree ?? depth;
@@ -97,10 +97,10 @@ internal sealed class RangeTree(int bits)
 
         public Branch? Upper { get; set; }
 
-        // How often exactly this part was added.
+        // The reference count for this exact block.
         public int Uses { get; set; }
 
-        // The length of the largest free part.
+        // The prefix length of the largest free block.
         public int LargestFree { get; set; }
     }
 }

@@ -6,11 +6,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The addresses of one range of a network, and their owners. The numbers in the pool start at 0 for the first address.</summary>
+/// <summary>Tracks a subnet's addresses and their owners. Pool numbers are offsets from the first address.</summary>
 internal sealed class Subnet
 {
-    /// <summary>Creates a range without owners.</summary>
-    /// <param name="config">Its settings: the part for automatic addresses, the gateway and the reserved addresses.</param>
+    /// <summary>Creates a subnet with no addresses allocated.</summary>
+    /// <param name="config">The automatic allocation range, gateway and reserved addresses.</param>
     public Subnet(AddressRange range, IPAMConfig config)
     {
         Range = range;
@@ -22,7 +22,7 @@ internal sealed class Subnet
                 : range;
         Numbers = new NumberPool(range.HostBits, automatic.First - range.First, automatic.Last - range.First);
 
-        // The first address names the network. The last IPv4 address reaches all hosts. Links between two hosts have neither.
+        // Exclude the network address and the IPv4 broadcast address. IPv4 point-to-point links have neither.
         if (range.IsIPv6 || range.HostBits > 1)
         {
             Numbers.Block(UInt128.Zero);
@@ -45,7 +45,7 @@ internal sealed class Subnet
     public NumberPool Numbers { get; }
 
     /// <summary>
-    /// Creates the ranges of an allocated network, IPv4 first. The list is empty if managers allocate no addresses for it.
+    /// Creates an allocated network's subnets, IPv4 first. Returns an empty list if the network is unallocated or node-local.
     /// </summary>
     public static IReadOnlyList<Subnet> Create(Network network)
     {
@@ -66,7 +66,7 @@ internal sealed class Subnet
         return [.. subnets.OrderBy(static s => s.Range.IsIPv6)];
     }
 
-    /// <summary>Finds the range and the number of an address, for example <c>10.0.1.5/24</c>.</summary>
+    /// <summary>Finds the subnet and offset of an address such as <c>10.0.1.5/24</c>.</summary>
     public static bool TryFind(IReadOnlyList<Subnet> subnets, string address, [NotNullWhen(true)] out Subnet? subnet, out UInt128 number)
     {
         if (AddressRange.TryParseAddress(address, out bool isIPv6, out UInt128 parsed))
@@ -87,7 +87,7 @@ internal sealed class Subnet
         return false;
     }
 
-    /// <summary>Writes an address as in network attachments, for example <c>10.0.1.5/24</c>.</summary>
+    /// <summary>Formats an address in the CIDR notation used by network attachments, for example <c>10.0.1.5/24</c>.</summary>
     public string Format(UInt128 number) => Range.Format(Range.First + number);
 
     private void Block(string address)

@@ -3,7 +3,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
-/// <summary>The address ranges of all networks, and the pools from which new networks get their ranges. Not thread-safe.</summary>
+/// <summary>Tracks the subnets in use and the pools that new ones are allocated from. Not thread-safe.</summary>
 internal sealed class SubnetPools
 {
     private const int DefaultLength = 24;
@@ -22,13 +22,13 @@ internal sealed class SubnetPools
     /// <summary>The prefix length of new ranges.</summary>
     public int Length { get; private set; } = DefaultLength;
 
-    /// <summary>The pools, for messages.</summary>
+    /// <summary>The pools, formatted for messages.</summary>
     public string Text => string.Join(", ", _pools);
 
-    /// <summary>Whether at least 80 % of the addresses in the pools belong to networks.</summary>
+    /// <summary>Whether at least 80% of the pools' addresses are allocated to networks.</summary>
     public bool IsNearlyFull => _used * 5u >= _total * 4u;
 
-    /// <summary>Reads the pools of the cluster. Returns false if they did not change.</summary>
+    /// <summary>Loads the cluster's pool settings. Returns false if they are unchanged.</summary>
     public bool Configure(Cluster? cluster)
     {
         var pools = new List<AddressRange>();
@@ -65,8 +65,8 @@ internal sealed class SubnetPools
         return true;
     }
 
-    /// <summary>Adds the range of a network.</summary>
-    /// <param name="createdAt">The creation time of the network, if it is read at the start of a term. Null for a new range.</param>
+    /// <summary>Marks a network's range as allocated.</summary>
+    /// <param name="createdAt">The network's creation time when loading at the start of a term, or null for a new allocation.</param>
     public void Add(AddressRange range, DateTimeOffset? createdAt)
     {
         Reserve(range);
@@ -79,7 +79,7 @@ internal sealed class SubnetPools
         }
     }
 
-    /// <summary>Removes the range of a network.</summary>
+    /// <summary>Releases a network's range.</summary>
     public void Remove(AddressRange range)
     {
         Unreserve(range);
@@ -97,17 +97,14 @@ internal sealed class SubnetPools
 
     public bool Overlaps(AddressRange range) => Tree(range).Overlaps(range.First, range.PrefixLength);
 
-    /// <summary>
-    /// Gets the next free range of the pools after the last range, so that the range of a removed network is used again as late as
-    /// possible.
-    /// </summary>
-    /// <returns>The range. Null if the pools have no free range of this length.</returns>
+    /// <summary>Gets the next free range after the one most recently allocated, which delays reuse of a removed network's range.</summary>
+    /// <returns>The range, or null if none is free with this prefix length.</returns>
     public AddressRange? Next(int length) =>
         (_lastGiven is { } given ? Find(length, given.Last + UInt128.One) : null) ?? Find(length, UInt128.Zero);
 
     private static UInt128 Size(AddressRange range) => UInt128.One << range.HostBits;
 
-    // Two ranges are either separate, or one of them contains the other.
+    // CIDR ranges are either disjoint or nested.
     private static UInt128 Overlap(AddressRange pool, AddressRange range)
     {
         if (range.IsIPv6)

@@ -9,16 +9,16 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Gives new tasks their networks and addresses: NEW → PENDING. Stores them in the same form as SwarmKit.</summary>
+/// <summary>Assigns networks and addresses to tasks, in SwarmKit's storage format, and moves them from NEW to PENDING.</summary>
 internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner addresses, WaitingList waiting)
 {
-    // New attachments share the collections that most of them do not use. Nobody modifies them, because stored objects are immutable.
+    // Lets attachments share their rarely used collections, which is safe because stored objects are immutable.
     private static readonly NetworkAttachment Empty = new();
 
-    /// <summary>Whether a task must get networks, addresses and ports. A task that must be stopped or removed does not need them.</summary>
+    /// <summary>Checks whether a task still needs networks, addresses and ports. Tasks marked for shutdown or removal do not.</summary>
     public static bool IsNew(ClusterTask task) => task.ObservedState() == TaskState.New && task.DesiredState <= TaskState.Complete;
 
-    /// <summary>Decides the next step for a task.</summary>
+    /// <summary>Plans the next allocation step for a task.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
     {
         if (head.Get<ClusterTask>(id) is not { } task)
@@ -58,7 +58,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
             : Complete(task, GetEndpoint(task, service), attachments);
     }
 
-    // All tasks of a service share its endpoint. A task with an older spec keeps this spec, so that an update replaces the task.
+    // Tasks share their service's endpoint, but a task with an outdated endpoint spec keeps it so that an update will replace the task.
     private static Endpoint? GetEndpoint(ClusterTask task, Service? service)
     {
         if (service?.Endpoint is not { } endpoint)
@@ -99,7 +99,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
             && PendingReason.SubjectOf(task) == shortage.NetworkId;
         return new AllocationStep(task, isReported ? null : Write, shortage);
 
-        // Docker's clients show only the error.
+        // Docker clients display only the Err field.
         void Write(IStoreTransaction tx) =>
             tx.Update(
                 PendingReason
@@ -136,7 +136,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
             var chosen = new List<string>();
             int reserve = entry.GetReserve(head.Count<Node>(), entry.IsAttached(task.NodeId) ? 0 : 1);
 
-            // A task on a fixed node can get the last address, which other tasks must leave for the balancer of their node.
+            // A preassigned task may be able to take the last address, which other tasks must leave for their node's load balancer.
             string key = task.NodeId.Length > 0 ? NetworkIndex.NodesKey(entry.Id) : entry.Id;
             if (addresses.Choose(entry, owner, config?.Addresses ?? [], reserve, key, chosen) is { } shortage)
             {
@@ -156,8 +156,8 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
         return null;
     }
 
-    // Another object has the same address. Only objects of an older state can cause this. The task gets a new address if no agent has it
-    // yet.
+    // Handles a duplicate address, which only preexisting state can cause. The task gets a new address unless it is already assigned to an
+    // agent.
     private AllocationStep PlanConflict(ClusterTask task, IStoreReader head)
     {
         if (!networks.HasTask(task.Id))

@@ -9,30 +9,30 @@ namespace Swarm.Manager;
 
 /// <summary>The published ports of all services. Not thread-safe.</summary>
 /// <remarks>
-/// A port that is published on all nodes has one owner. Several services can publish the same port in host mode, because the scheduler
-/// places their tasks on different nodes. So these ports have no owner, but no service gets them automatically.
+/// An ingress port has a single owner. Services can share a host-mode port because the scheduler puts their tasks on different nodes, so
+/// host-mode ports have no owner and are just excluded from automatic assignment.
 /// </remarks>
-/// <param name="waiting">Gets a signal when a port becomes free.</param>
+/// <param name="waiting">Signaled when a port is freed.</param>
 internal sealed class UsedPorts(WaitingList waiting)
 {
-    /// <summary>The first port that a service can get automatically.</summary>
+    /// <summary>The lowest automatically assigned port.</summary>
     public const uint FirstAutomatic = 30_000;
 
-    /// <summary>The last port that a service can get automatically.</summary>
+    /// <summary>The highest automatically assigned port.</summary>
     public const uint LastAutomatic = 32_767;
 
     private readonly SortedDictionary<Protocol, NumberPool> _pools = [];
 
-    // The protocols with a warning that still applies.
+    // The protocols with an active usage warning.
     private readonly HashSet<Protocol> _nearlyFull = [];
 
-    /// <summary>The creation time of the service that is read at the start of a term. Null after the start.</summary>
+    /// <summary>The creation time of the service being loaded at the start of a term, or null once loading is complete.</summary>
     public DateTimeOffset? CreatedAt { get; set; }
 
-    /// <summary>The key of services that wait for any port of a protocol.</summary>
+    /// <summary>Gets the wait key for services that need any free port for a protocol.</summary>
     public static string AnyKey(Protocol protocol) => protocol.ToString().ToLowerInvariant();
 
-    /// <summary>Names a published port in messages, for example <c>8080/tcp</c>. Also the key of services that wait for it.</summary>
+    /// <summary>Formats a published port, such as <c>8080/tcp</c>, for use in messages and as a wait key.</summary>
     public static string PortKey(PortConfig port) =>
         string.Create(CultureInfo.InvariantCulture, $"{port.PublishedPort}/{AnyKey(port.Protocol)}");
 
@@ -47,7 +47,7 @@ internal sealed class UsedPorts(WaitingList waiting)
         return pool;
     }
 
-    /// <summary>Excludes the UDP port of the tunnels between nodes, so that no service gets it automatically.</summary>
+    /// <summary>Excludes the VXLAN UDP port from automatic assignment.</summary>
     public void Configure(Cluster? cluster)
     {
         if (cluster is { VXLANUDPPort: >= FirstAutomatic and <= LastAutomatic })
@@ -57,8 +57,7 @@ internal sealed class UsedPorts(WaitingList waiting)
     }
 
     /// <summary>
-    /// Creates a warning when 80 % of the automatic ports are in use. Creates the next one only after less than 70 % were in use. Returns
-    /// null if there is no new warning.
+    /// Returns a warning when automatic port usage reaches 80%; otherwise, null. It does not warn again until usage has dropped below 70%.
     /// </summary>
     public string? CheckUsage()
     {
@@ -79,7 +78,7 @@ internal sealed class UsedPorts(WaitingList waiting)
         return null;
     }
 
-    /// <summary>Sets the published ports of a service.</summary>
+    /// <summary>Updates a service's published ports.</summary>
     public void SetService(Service? before, Service? service)
     {
         if (ReferenceEquals(before?.Endpoint, service?.Endpoint))

@@ -2,8 +2,8 @@
 namespace Swarm.Manager;
 
 /// <summary>
-/// The objects that wait for addresses, ports or other objects. After a change, only the objects that wait for it are tried again, in the
-/// order in which they started to wait. Not thread-safe.
+/// Tracks objects that are waiting for addresses, ports or other objects. Signaling a key retries only the objects waiting on it, in FIFO
+/// order. Not thread-safe.
 /// </summary>
 internal sealed class WaitingList
 {
@@ -11,19 +11,19 @@ internal sealed class WaitingList
     private readonly Dictionary<NumberOwner, (Shortage Shortage, long Number)> _entries = [];
     private readonly Queue<string> _signals = new();
 
-    // The last number that a signal applies to. So an object that must wait again is not tried twice.
+    // The highest sequence number each signal covers, so that a requeued object is not retried twice.
     private readonly Dictionary<string, long> _limits = new(StringComparer.Ordinal);
     private long _lastNumber;
 
     /// <summary>The number of waiting objects.</summary>
     public int Count => _entries.Count;
 
-    /// <summary>Gets the reason why an object waits. Null if it does not wait.</summary>
+    /// <summary>Gets the reason an object is waiting, or null if it is not.</summary>
     public Shortage? Find(NumberOwner owner) =>
         _entries.TryGetValue(owner, out (Shortage Shortage, long Number) entry) ? entry.Shortage : null;
 
     /// <summary>
-    /// Sets the reason why an object waits. Null means that it does not wait. Returns false if the reason did not change.
+    /// Sets the reason an object is waiting, or removes the object if the reason is null. Returns true if the reason changed.
     /// </summary>
     public bool Set(NumberOwner owner, Shortage? shortage)
     {
@@ -54,7 +54,7 @@ internal sealed class WaitingList
         return before != shortage;
     }
 
-    /// <summary>Reports a change that can help the objects that wait for this key.</summary>
+    /// <summary>Schedules a retry for the objects waiting on a key.</summary>
     public void Signal(string key)
     {
         if (_queues.ContainsKey(key))
@@ -68,7 +68,7 @@ internal sealed class WaitingList
         }
     }
 
-    /// <summary>Reports a change that can help all waiting objects.</summary>
+    /// <summary>Schedules a retry for all waiting objects.</summary>
     public void SignalAll()
     {
         foreach (string key in _queues.Keys)
@@ -77,10 +77,10 @@ internal sealed class WaitingList
         }
     }
 
-    /// <summary>Gets the next object to try again. It stays in the list until its reason is set again.</summary>
-    /// <param name="canHelp">Whether objects that wait for a key can get something. Otherwise they are not tried.</param>
-    /// <param name="owner">The object.</param>
-    /// <returns>False if there is nothing to try.</returns>
+    /// <summary>Gets the next object to retry. It stays queued until <c>Set</c> is called for it.</summary>
+    /// <param name="canHelp">Returns whether objects waiting on a key could make progress. If not, they are skipped.</param>
+    /// <param name="owner">The object to retry.</param>
+    /// <returns>False if there is nothing to retry.</returns>
     public bool TryGetNext(Func<string, bool> canHelp, out NumberOwner owner)
     {
         while (_signals.TryPeek(out string? key))
@@ -104,10 +104,10 @@ internal sealed class WaitingList
     }
 }
 
-/// <summary>The reason why an object must wait.</summary>
-/// <param name="Key">Identifies what the object waits for, for example the id of a network. Changes of it signal this key.</param>
+/// <summary>Describes why an object's allocation is blocked.</summary>
+/// <param name="Key">Identifies what the object is waiting for, such as a network ID. Signaled when that resource changes.</param>
 /// <param name="Message">
-/// The reason for people, in one line: what is missing, then what to do. It must not change while nothing changes.
+/// A one-line, user-facing explanation of what is missing and what to do. Must be stable while the state is unchanged.
 /// </param>
-/// <param name="NetworkId">The network that can give no address to any object. Empty for other reasons.</param>
+/// <param name="NetworkId">The network that has no addresses available, or empty if the cause is something else.</param>
 internal sealed record Shortage(string Key, string Message, string NetworkId = "");

@@ -7,10 +7,10 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The deterministic state machine that decides when the network keys change. A cluster without all keys gets them immediately. After that,
-/// the oldest keys are replaced regularly, measured from the start of the leadership term. Not thread-safe.
+/// The deterministic state machine that schedules network key rotation. Missing keys are created immediately. After that, the oldest keys
+/// are replaced at a fixed interval, measured from the start of the leadership term. Not thread-safe.
 /// </summary>
-/// <param name="interval">The time between two changes.</param>
+/// <param name="interval">The rotation interval.</param>
 /// <param name="retryDelay">The delay after a failed write.</param>
 internal sealed class NetworkKeyMachine(TimeSpan interval, TimeSpan retryDelay) : ILeaderMachine
 {
@@ -86,10 +86,10 @@ internal sealed class NetworkKeyMachine(TimeSpan interval, TimeSpan retryDelay) 
     }
 }
 
-/// <summary>A write that renews the network keys. If the keys have changed since the decision, it does nothing.</summary>
-/// <param name="ClusterId">The id of the cluster.</param>
-/// <param name="Clock">The Lamport clock of the keys at the time of the decision.</param>
-/// <param name="ReplacesOldest">True to replace the oldest keys. False to add only missing keys.</param>
+/// <summary>A write that renews the network keys. It is a no-op if the keys have changed since it was planned.</summary>
+/// <param name="ClusterId">The cluster ID.</param>
+/// <param name="Clock">The keys' Lamport clock when the write was planned.</param>
+/// <param name="ReplacesOldest">True to replace the oldest keys; false to only add missing ones.</param>
 internal sealed record NetworkKeyChange(string ClusterId, ulong Clock, bool ReplacesOldest) : MachineOutput
 {
     /// <summary>Writes the keys.</summary>

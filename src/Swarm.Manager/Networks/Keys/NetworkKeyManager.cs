@@ -8,12 +8,12 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Creates the network keys of the cluster and replaces the oldest every 12 hours, while this manager is the leader. The dispatcher sends
-/// the keys to all nodes. Thread-safe.
+/// Creates the cluster's network keys and rotates them every 12 hours while this manager is the leader. The dispatcher distributes them to
+/// nodes. Thread-safe.
 /// </summary>
 internal sealed class NetworkKeyManager : IStartable
 {
-    /// <summary>The time between two changes of the keys, as in SwarmKit.</summary>
+    /// <summary>The key rotation interval, which matches SwarmKit's.</summary>
     public static readonly TimeSpan RotationInterval = TimeSpan.FromHours(12);
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -23,9 +23,9 @@ internal sealed class NetworkKeyManager : IStartable
     private readonly LeaderMachineRunner _runner;
 
     /// <summary>Creates the key manager. Call <see cref="Start"/> to start it.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="issuer">Creates the secrets of the keys.</param>
-    /// <param name="mailbox">Runs the work.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="issuer">Generates the key material.</param>
+    /// <param name="mailbox">The mailbox the key manager runs in.</param>
     /// <param name="logger">Receives errors.</param>
     public NetworkKeyManager(StoreWriter writer, CertificateIssuer issuer, Mailbox mailbox, ILogger logger)
     {
@@ -33,7 +33,7 @@ internal sealed class NetworkKeyManager : IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, change => Write((NetworkKeyChange)change));
     }
 
-    /// <summary>Starts to process changes of the store.</summary>
+    /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();

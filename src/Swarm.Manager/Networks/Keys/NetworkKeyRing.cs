@@ -8,8 +8,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Calculates the network keys of a cluster. Nodes encrypt their gossip and the traffic of encrypted networks with them. Docker Engines
-/// accept exactly three keys for each purpose, and identify a key by its Lamport time. So all times are different, as in SwarmKit.
+/// Maintains the keys that nodes use for gossip and encrypted networks. Docker Engines require exactly three keys per subsystem and
+/// identify them by Lamport time, so each key gets a unique time, as in SwarmKit.
 /// </summary>
 internal static class NetworkKeyRing
 {
@@ -18,25 +18,26 @@ internal static class NetworkKeyRing
 
     private static readonly string[] _subsystems = [NetworkKeySubsystems.Gossip, NetworkKeySubsystems.Ipsec];
 
-    /// <summary>Gets whether a cluster has all keys.</summary>
+    /// <summary>Checks whether a cluster has a full set of keys.</summary>
     /// <returns>True if no key is missing.</returns>
     public static bool IsComplete(Cluster cluster) =>
         Array.TrueForAll(_subsystems, s => cluster.NetworkBootstrapKeys.Count(k => k.Subsystem == s) == KeysPerSubsystem);
 
-    /// <summary>Creates the secrets for one change of the keys. A transaction can run twice, so it must not create them itself.</summary>
-    /// <param name="create">Creates 16 random bytes: the length of a key, and also of the secret of a join token.</param>
+    /// <summary>Generates the key material for one rotation. Call it outside the transaction, which may run twice.</summary>
+    /// <param name="create">Generates 16 random bytes, the size of both a key and a join token secret.</param>
     public static IReadOnlyList<ByteString> CreateSecrets(Func<byte[]> create) =>
         [.. Enumerable.Range(0, (_subsystems.Length * KeysPerSubsystem) + 1).Select(_ => ByteString.CopyFrom(create()))];
 
     /// <summary>Adds the missing keys to a cluster.</summary>
-    /// <param name="secrets">New secrets.</param>
+    /// <param name="secrets">Fresh key material.</param>
     /// <param name="replaceOldest">
-    /// True to replace the oldest key of each subsystem. Nodes encrypt with the second oldest key, so each node has a key before its use.
+    /// True to replace each subsystem's oldest key. Nodes encrypt with the second oldest, so a new key reaches every node before it is
+    /// used.
     /// </param>
-    /// <returns>The changed cluster.</returns>
+    /// <returns>The updated cluster.</returns>
     public static Cluster Renew(Cluster cluster, IReadOnlyList<ByteString> secrets, bool replaceOldest)
     {
-        // The first time is random, so that nodes do not confuse the keys of a new cluster with the keys of their former cluster.
+        // Start the clock at a random value so that nodes don't confuse these keys with those of a previous cluster.
         ulong clock = cluster.NetworkBootstrapKeys.Select(static k => k.LamportTime).Append(cluster.EncryptionKeyLamportClock).Max();
         clock = clock == 0 ? BinaryPrimitives.ReadUInt16BigEndian(secrets[^1].Span) : clock;
         var keys = new List<EncryptionKey>();

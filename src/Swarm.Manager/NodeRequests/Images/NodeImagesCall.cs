@@ -7,8 +7,8 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>
-/// One request for the images of one node. It holds only a few messages, so the sender waits for a slow node. Runs only in the mailbox of the
-/// service.
+/// An image request to a single node. Only a few messages are buffered, so a slow node applies backpressure to the sender. Confined to the
+/// service's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // The token source has no timer, and a read can still use its token after the end.
 internal sealed class NodeImagesCall(string nodeId)
@@ -22,14 +22,14 @@ internal sealed class NodeImagesCall(string nodeId)
         new BoundedChannelOptions(MaxWaiting) { SingleReader = true, SingleWriter = true }
     );
 
-    /// <summary>The id under which the node connects. Null if the request was never sent.</summary>
+    /// <summary>The ID the node uses to connect back, or null if the request was never sent.</summary>
     public string? Id { get; set; }
 
-    /// <summary>True if the result is known. Further messages are then ignored.</summary>
+    /// <summary>True once the result is known, after which further messages are ignored.</summary>
     public bool HasEnded => _result.Task.IsCompleted;
 
-    /// <summary>Waits for the result of the node.</summary>
-    /// <param name="client">Cancelled when the client has disconnected.</param>
+    /// <summary>Waits for the node's result.</summary>
+    /// <param name="client">Canceled when the client disconnects.</param>
     public async Task<NodeImagesResult> GetResultAsync(CancellationToken client)
     {
         CancellationTokenRegistration disconnection = client.Register(() => _result.TrySetCanceled(client));
@@ -43,9 +43,9 @@ internal sealed class NodeImagesCall(string nodeId)
         }
     }
 
-    /// <summary>Sends a message. Waits while the node is busy with earlier messages.</summary>
+    /// <summary>Sends a message, waiting if the buffer is full.</summary>
     /// <param name="request">The message.</param>
-    /// <param name="timeout">The maximum time to wait. After that, the request fails for this node.</param>
+    /// <param name="timeout">How long to wait before failing the request for this node.</param>
     public async Task SendAsync(NodeImagesRequest request, TimeSpan timeout, TimeProvider time)
     {
         if (HasEnded || _requests.Writer.TryWrite(request))
@@ -60,7 +60,7 @@ internal sealed class NodeImagesCall(string nodeId)
         }
         catch (ChannelClosedException)
         {
-            // The node has sent its result in the meantime, for example because its disk is full.
+            // The node has already returned a result, for example because its disk is full.
         }
         catch (OperationCanceledException)
         {
@@ -73,11 +73,11 @@ internal sealed class NodeImagesCall(string nodeId)
         }
     }
 
-    /// <summary>Connects the node. The end of this method ends the node's call.</summary>
+    /// <summary>Serves the node's side of the request. The node's call completes when this method does.</summary>
     /// <param name="node">The messages from the node.</param>
     /// <param name="requests">The messages for the node.</param>
-    /// <param name="disconnected">Cancelled when the node has disconnected.</param>
-    /// <exception cref="SwarmException">The client has ended its request. The node discards what it has received.</exception>
+    /// <param name="disconnected">Canceled when the node disconnects.</param>
+    /// <exception cref="SwarmException">The client abandoned the request. The node discards what it has received.</exception>
     public async Task ServeNodeAsync(
         IAsyncStreamReader<ServeImagesRequest> node,
         IServerStreamWriter<NodeImagesRequest> requests,
@@ -97,7 +97,7 @@ internal sealed class NodeImagesCall(string nodeId)
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
-            // The node has disconnected, or the request has ended.
+            // The node disconnected or the request was stopped.
         }
         finally
         {
@@ -108,10 +108,10 @@ internal sealed class NodeImagesCall(string nodeId)
         throw new SwarmException(SwarmErrorCode.Aborted, "the client has ended its request");
     }
 
-    /// <summary>Ends the request with an error. Does nothing after its end.</summary>
+    /// <summary>Fails the request, unless it has already completed.</summary>
     public void Fail(SwarmException reason) => End(new NodeImagesResult { NodeId = nodeId, Error = reason.Message });
 
-    /// <summary>Stops the node if it still works on the request.</summary>
+    /// <summary>Aborts the request if the node is still working on it.</summary>
     public void Stop()
     {
         _requests.Writer.TryComplete();
@@ -138,7 +138,7 @@ internal sealed class NodeImagesCall(string nodeId)
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
-            // The node has disconnected, or the request has ended. The other direction reports this.
+            // The node disconnected or the request was stopped. The read side reports it.
         }
     }
 }

@@ -7,14 +7,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <content>Selects the nodes that load, list or remove images, and sends the requests to them.</content>
+/// <content>Selects nodes for image operations (load, list and remove) and dispatches the requests.</content>
 internal sealed partial class NodeRequestsMachine
 {
     private const string ImagesStoppedText = "the managers have a new leader, so the request was not completed. Repeat it";
 
-    /// <summary>Finds the nodes whose images a client wants to use.</summary>
-    /// <param name="selection">The ids of the nodes. Null or empty for all nodes that run containers.</param>
-    /// <returns>The nodes, also those that are not connected.</returns>
+    /// <summary>Resolves the nodes targeted by an image request.</summary>
+    /// <param name="selection">The node IDs, or null or empty for all nodes that run containers.</param>
+    /// <returns>The nodes, including disconnected ones.</returns>
     /// <exception cref="SwarmException">This manager is not the leader, or a node does not exist.</exception>
     public IReadOnlyList<Node> SelectImageNodes(ImageNodes? selection)
     {
@@ -32,20 +32,20 @@ internal sealed partial class NodeRequestsMachine
         ];
     }
 
-    /// <summary>Sends a request for images to a node. The node then connects with <see cref="ConnectCall"/>.</summary>
-    /// <returns>The id of the request. Call <see cref="EndCall"/> when the request ends.</returns>
-    /// <exception cref="SwarmException">The node cannot execute the request now.</exception>
+    /// <summary>Sends an image request to a node, which connects back through <see cref="ConnectCall"/>.</summary>
+    /// <returns>The request ID. Pass it to <see cref="EndCall"/> when the request completes.</returns>
+    /// <exception cref="SwarmException">The node cannot currently handle the request.</exception>
     public string StartImages(Node node, DateTimeOffset now)
     {
         _ = _view ?? throw NotLeading;
 
-        // The client shows the name of the node before each error.
+        // The client prefixes each error with the node name.
         if (!RunsContainers(node))
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the node has no images, because it does not run containers");
         }
 
-        // A node that has just started is not READY yet, and is even DOWN if it had shut down cleanly.
+        // A node that just started is not READY yet, and may still be DOWN from a clean shutdown.
         bool mayConnect =
             node.Status is not { State: Api.NodeStatus.Types.State.Down } || node.Status.GetReason() == StatusReason.NodeStopping;
         return mayConnect || _nodes.ContainsKey(node.Id) ? Start(new ImageCall(ids.NewId(), node.Id), now) : throw NotConnected();
@@ -63,7 +63,7 @@ internal sealed partial class NodeRequestsMachine
             )
             : new SwarmException(SwarmErrorCode.Unavailable, "the node does not respond. Try again later");
 
-    // Docker Engines list no runtimes. They always run containers. A node that has not described itself yet can run containers, too.
+    // With no runtimes listed, assume containers: the node is either a Docker Engine or has not sent its description yet.
     private static bool RunsContainers(Node node)
     {
         string[] runtimes =

@@ -8,10 +8,10 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <content>Sends requests for images to several nodes at the same time.</content>
+/// <content>Fans out image requests to multiple nodes.</content>
 internal sealed partial class NodeRequestsService
 {
-    /// <summary>The maximum number of bytes in one message with data of an image.</summary>
+    /// <summary>The maximum size of the image data in one message, in bytes.</summary>
     private const int MaxImageDataBytes = 256 * 1024;
 
     private readonly Dictionary<string, NodeImagesCall> _images = new(StringComparer.Ordinal);
@@ -100,7 +100,7 @@ internal sealed partial class NodeRequestsService
 
     internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a user of this machine" : $"{caller.Role} {caller.NodeId}";
 
-    // A problem of one node is a result. So the other nodes continue.
+    // A node's failure is returned as its result, so that the other nodes can continue.
     private async Task UseImagesAsync(
         ImageNodes? nodes,
         NodeImagesRequest first,
@@ -169,7 +169,7 @@ internal sealed partial class NodeRequestsService
         }
     }
 
-    // The slowest node limits the speed, so no data must be stored here.
+    // Streams at the pace of the slowest node, so the archive never has to be stored here.
     private async Task CopyAsync(
         IAsyncStreamReader<LoadImagesRequest> requests,
         IReadOnlyList<NodeImagesCall> calls,

@@ -6,7 +6,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>A stream that leads to a node, directly or through another manager. It carries one operation.</summary>
+/// <summary>A stream to a node, either direct or through another manager, that carries a single operation.</summary>
 internal sealed class NodePipe(IAsyncStreamReader<TaskFrame> fromNode, IAsyncStreamWriter<TaskFrame> toNode, Action close) : IDisposable
 {
     private readonly TaskCompletionSource<Exception?> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);

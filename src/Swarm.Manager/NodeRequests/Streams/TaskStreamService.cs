@@ -12,7 +12,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Connects clients to the nodes of their tasks. It runs on every manager, and needs no leader. Thread-safe.</summary>
+/// <summary>Connects clients to the nodes running their tasks. Runs on every manager and does not require a leader. Thread-safe.</summary>
 internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboard nodes, Mailbox mailbox, ILogger logger)
     : TaskStreams.TaskStreamsBase,
         IAsyncDisposable
@@ -63,7 +63,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             }
         });
 
-    /// <summary>Breaks all streams, and rejects new ones.</summary>
+    /// <summary>Aborts all streams and rejects new ones.</summary>
     public void Stop() => mailbox.Post(() => _stopping.Cancel());
 
     public async ValueTask DisposeAsync()

@@ -7,22 +7,22 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <content>Collects the measurements of the nodes, and sends them to readers. Without readers, the nodes do not measure.</content>
+/// <content>Collects resource usage from nodes and streams it to readers. Nodes sample only while there are readers.</content>
 internal sealed partial class NodeRequestsMachine
 {
     private readonly TimerQueue<long> _usageReports = new();
     private readonly SortedDictionary<long, UsageReader> _usageReaders = [];
 
-    // The last report of each node, with the time when it arrived.
+    // Each node's latest report and its arrival time.
     private readonly SortedDictionary<string, (DateTimeOffset At, IReadOnlyList<TaskUsage> Tasks, TaskUsage? Machine)> _measurements = new(
         StringComparer.Ordinal
     );
 
-    // A slow node may miss a few reports before its tasks disappear from the reports to readers.
+    // Lets a slow node miss a few reports before its tasks are dropped from the results.
     private TimeSpan MaxAge => (3 * options.UsageInterval) + options.NodeConnectTimeout;
 
-    /// <summary>A client reads the measurements of tasks.</summary>
-    /// <param name="stream">The number of the reader's stream.</param>
+    /// <summary>Subscribes a client to task usage reports.</summary>
+    /// <param name="stream">The reader's stream ID.</param>
     /// <param name="request">Selects the tasks.</param>
     public void ReadUsage(long stream, ReadUsageRequest request, DateTimeOffset now)
     {
@@ -50,15 +50,15 @@ internal sealed partial class NodeRequestsMachine
             UpdateMeasuring();
         }
 
-        // The first report waits for all nodes, but not longer than this.
+        // Limit how long the first report waits for all nodes.
         _usageReports.Set(stream, now + options.NodeConnectTimeout);
         SendFirstReports(now);
     }
 
-    /// <summary>Processes the measurements of a node.</summary>
-    /// <param name="nodeId">The node id in the caller's certificate.</param>
-    /// <param name="tasks">The measurements.</param>
-    /// <param name="machine">The use of the complete machine. Null if it is unknown.</param>
+    /// <summary>Records a node's usage samples.</summary>
+    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="tasks">The per-task samples.</param>
+    /// <param name="machine">The machine-wide usage, or null if unknown.</param>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public void ReportUsage(string nodeId, IEnumerable<TaskUsage> tasks, DateTimeOffset now, TaskUsage? machine = null)
     {
@@ -96,14 +96,14 @@ internal sealed partial class NodeRequestsMachine
         UsageReader reader = _usageReaders[stream];
         _usageReports.Set(stream, now + options.UsageInterval);
 
-        // A slow reader misses reports. The next report contains the latest values.
+        // Skip this report for a slow reader. The next one will have the latest values.
         if (!reader.Busy)
         {
             Send(stream, reader, CreateReport(reader, now));
         }
     }
 
-    // Nodes need a few seconds for their first measurement. A reader receives its first report when all nodes have reported.
+    // Nodes take a few seconds to produce their first sample, so hold a reader's first report until they have all reported.
     private void SendFirstReports(DateTimeOffset now)
     {
         foreach ((long stream, UsageReader reader) in _usageReaders)
@@ -127,7 +127,7 @@ internal sealed partial class NodeRequestsMachine
         }
     }
 
-    // One missing node is enough to know that the reader must wait. So the report of a node does not cause a search in all tasks.
+    // Stops at the first missing node, to avoid scanning every task each time a node reports.
     private bool IsWaiting(UsageReader reader)
     {
         while (reader.AwaitedNodes.TryPeek(out string? nodeId))
@@ -143,7 +143,7 @@ internal sealed partial class NodeRequestsMachine
         return false;
     }
 
-    // A node that runs tasks of the reader, but has not reported them.
+    // True if the node is running tasks that the reader selected but has not reported yet.
     private bool IsMissing(Node? node, UsageReader reader) =>
         node is not null
         && !_measurements.ContainsKey(node.Id)
@@ -175,7 +175,7 @@ internal sealed partial class NodeRequestsMachine
         return report;
     }
 
-    // Starts the measurements for the first reader, and stops them after the last reader.
+    // Tells nodes to start sampling when the first reader arrives, and to stop when the last one leaves.
     private void UpdateMeasuring()
     {
         foreach (RequestedNode node in _nodes.Values)
@@ -186,7 +186,7 @@ internal sealed partial class NodeRequestsMachine
     }
 }
 
-/// <summary>A client that reads the measurements of tasks.</summary>
+/// <summary>A client subscribed to task usage reports.</summary>
 internal sealed class UsageReader(ReadUsageRequest request)
 {
     private readonly HashSet<string> _services = new(request.ServiceIds, StringComparer.Ordinal);
@@ -199,13 +199,13 @@ internal sealed class UsageReader(ReadUsageRequest request)
     /// <summary>True if the reader has received a report.</summary>
     public bool HasReport { get; set; }
 
-    /// <summary>The ids of nodes for whose measurements the first report waits. Some of them may have reported since.</summary>
+    /// <summary>The IDs of the nodes that the first report is waiting for. Some may have reported since.</summary>
     public Queue<string> AwaitedNodes { get; } = new();
 
     /// <summary>Checks whether the reader selected a task.</summary>
     public bool Matches(ClusterTask task) => Matches(task.Id, task.ServiceId, task.NodeId);
 
-    /// <summary>Checks whether the reader selected the task of a measurement.</summary>
+    /// <summary>Checks whether a sample matches the reader's selection.</summary>
     public bool Matches(TaskUsage usage) => Matches(usage.TaskId, usage.ServiceId, usage.NodeId);
 
     private bool Matches(string task, string service, string node) =>

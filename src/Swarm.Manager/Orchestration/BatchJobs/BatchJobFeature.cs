@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Planned runs of batch jobs.</summary>
+/// <summary>Adds support for scheduled batch job runs.</summary>
 internal sealed class BatchJobFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ScheduleRecords.Kind];

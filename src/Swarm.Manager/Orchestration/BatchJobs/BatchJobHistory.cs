@@ -7,19 +7,19 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Selects the tasks of a batch job that are no longer needed as history.</summary>
+/// <summary>Selects the tasks to prune from a batch job's history.</summary>
 internal static class BatchJobHistory
 {
-    /// <summary>Gets the old tasks of a slot.</summary>
+    /// <summary>Gets a slot's tasks that exceed the history limit.</summary>
     /// <remarks>
-    /// The history has a number of runs, and the same number of tasks in each slot. Failed attempts also count as tasks. The result of the
-    /// current run always stays: without it, the work would be done again.
+    /// The limit applies to both the number of runs and the number of tasks per slot, including failed attempts. The current run's result
+    /// is always kept, or the work would run again.
     /// </remarks>
-    /// <param name="slot">The tasks of the slot, of all runs.</param>
+    /// <param name="slot">The slot's tasks across all runs.</param>
     /// <param name="limit">
-    /// The number of runs and tasks to keep, if the batch job has no number of its own. A negative number keeps all.
+    /// The number of runs and tasks to keep, unless the batch job overrides it. A negative value keeps everything.
     /// </param>
-    /// <param name="maxAttempts">The number of restarts that the restart policy counts. 0 means no limit.</param>
+    /// <param name="maxAttempts">The restart policy's attempt limit, or 0 if unlimited.</param>
     /// <returns>The tasks to delete, oldest first.</returns>
     public static IReadOnlyList<ClusterTask> FindExcess(Service batchJob, SlotTasks slot, long limit, ulong maxAttempts)
     {

@@ -7,16 +7,16 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The progress of the current run of a batch job.</summary>
-/// <param name="HasEnded">Whether no task of the run runs or will run.</param>
+/// <summary>The progress of a batch job's current run.</summary>
+/// <param name="HasEnded">Whether the run has no tasks running or left to run.</param>
 /// <param name="HasSucceeded">
-/// Whether the run has ended and all its work is complete. A batch job from a backup keeps the result of its last run.
+/// Whether the run has finished with all its work complete. A restored batch job keeps its last run's result.
 /// </param>
 internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceeded)
 {
     private const int MaxErrorLength = 1000;
 
-    /// <summary>Gets whether a run has ended. The error is null if the run has succeeded, or has not ended.</summary>
+    /// <summary>Checks whether a run has finished. The error is null unless the run failed.</summary>
     public static bool HasRunEnded(Service batchJob, ulong run, IStoreReader state, out string? error)
     {
         error = null;
@@ -49,7 +49,7 @@ internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceede
         return true;
     }
 
-    /// <summary>Computes the progress from the tasks of the batch job.</summary>
+    /// <summary>Computes the progress from the batch job's tasks.</summary>
     public static BatchJobProgress Of(Service batchJob, IStoreReader state)
     {
         if (!BatchJobRuns.HasStarted(batchJob))
@@ -92,8 +92,8 @@ internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceede
         );
     }
 
-    // This runs after each change of a task, so it stops at the first slot with work. Slots start in their order: the last slot is the most
-    // likely one to have work.
+    // Called on every task change, so return as early as possible. Slots start in order, which makes the last one the most likely to have
+    // work left.
     private static bool HasWorkLeft(Service batchJob, ulong run, IStoreReader state)
     {
         bool IsActive(ClusterTask task) =>
@@ -108,7 +108,7 @@ internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceede
         {
             ClusterTask[] last = [.. state.TasksBySlot(batchJob.Id, replicated.TotalCompletions - 1).Where(t => t.GetRun() == run)];
 
-            // A change during a run can lower the number of slots. Then higher slots also count.
+            // An update can reduce the slot count mid-run, so account for higher slots too.
             if (last.Length == 0 ? !state.TasksBySlot(batchJob.Id, replicated.TotalCompletions).Any() : last.Any(IsActive))
             {
                 return true;

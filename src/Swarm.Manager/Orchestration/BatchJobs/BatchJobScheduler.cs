@@ -6,10 +6,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Starts the runs of services that have a schedule (<see cref="BatchJobSchedule"/>). Not thread-safe.</summary>
+/// <summary>Starts runs for services that have a <see cref="BatchJobSchedule"/>. Not thread-safe.</summary>
 /// <remarks>
-/// What became of each planned time is stored with the start of its run. So a new leader starts no run twice, and starts a missed run if its deadline has not
-/// passed. If several runs were missed, it starts one run.
+/// Each occurrence is recorded in the transaction that starts its run, so a new leader never starts a run twice and can start a missed one
+/// whose deadline has not passed. Multiple missed runs are coalesced into one.
 /// </remarks>
 internal sealed class BatchJobScheduler : IController
 {
@@ -18,7 +18,7 @@ internal sealed class BatchJobScheduler : IController
     private readonly WorkQueue<string> _work = new();
     private readonly TimerQueue<string> _due = new();
 
-    // The batch jobs whose next step depends on the end of their current run.
+    // The batch jobs that are waiting for their current run to finish.
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
 
     public string Name => "batch-job-schedule";

@@ -8,21 +8,21 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides the next change of a slot of a batch job. First the tasks of earlier runs must stop. Then one task of the current run must
+/// Plans the next change to a batch job slot. Tasks from earlier runs must stop first, and then one task from the current run must
 /// complete. The result depends only on the store and the time.
 /// </summary>
 internal static class BatchJobSlotPlanner
 {
     private static readonly TimeSpan RestartTimeout = TimeSpan.FromMinutes(2);
 
-    /// <summary>Decides the next change of a slot.</summary>
-    /// <param name="batchJob">The batch job of the slot.</param>
-    /// <param name="slot">The tasks of the slot, of all runs.</param>
+    /// <summary>Plans the next change to a slot.</summary>
+    /// <param name="batchJob">The batch job that owns the slot.</param>
+    /// <param name="slot">The slot's tasks across all runs.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
     /// <param name="head">The current state.</param>
     /// <param name="time">The current time.</param>
     /// <param name="options">The timeouts.</param>
-    /// <returns>The next change. The state is empty if the slot needs a new task.</returns>
+    /// <returns>The next change, with a state of <c>Empty</c> if the slot needs a new task.</returns>
     public static SlotDecision Plan(
         Service batchJob,
         SlotKey key,
@@ -44,7 +44,7 @@ internal static class BatchJobSlotPlanner
             return WaitForRestart(current, head, time) ?? SlotPlanner.Plan(batchJob, key, current, mayReplace, head, time, options);
         }
 
-        // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
+        // A lost node may report completion after its task was replaced. Stop the replacement to avoid doing the work twice.
         ClusterTask? surplus = Array.Find(current.Runnable, static t => t.ObservedState() != TaskState.Complete);
         return new SlotDecision(
             new SlotInfo(SlotState.Finished, completed.NodeId, false),
@@ -72,7 +72,7 @@ internal static class BatchJobSlotPlanner
         return limit <= time.Now ? null : new SlotDecision(new SlotInfo(SlotState.Active, task.NodeId, false), task, null, limit);
     }
 
-    // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.
+    // Runs must not overlap, so the slot stays occupied until tasks from earlier runs have stopped.
     private static SlotDecision? PlanEarlierRuns(
         Service batchJob,
         SlotTasks slot,

@@ -8,13 +8,13 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Runs one task of each global batch job to its completion on each node that is READY and ACTIVE and meets the constraints.
+/// Runs each global batch job to completion on every READY, ACTIVE node that meets its constraints, with one task per node.
 /// </summary>
 /// <remarks>
-/// A node that joins or returns later also runs its task. If a node is drained or goes down, its task is stopped. It starts again when the
-/// node returns, unless it has completed. A new run stops the tasks of the previous run first.
+/// Nodes that join or return later also run the job. If a node is drained or goes down, its unfinished task is stopped, then restarted when
+/// the node returns. A new run first stops the previous run's tasks.
 /// </remarks>
-/// <param name="options">The options. Null means the defaults.</param>
+/// <param name="options">The options, or null to use the defaults.</param>
 internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     public override string Name => "global-job";
@@ -29,7 +29,7 @@ internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options =
     private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksByServiceAndNode(serviceId, key.NodeId);
 
-    // The tasks of a run keep their spec. A changed spec applies to the next run.
+    // Existing tasks keep their spec. Changes apply to the next run.
     private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => false;
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
@@ -39,7 +39,7 @@ internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options =
         Service batchJob = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
         {
-            // The id of the removed node is never used again, so remove all tasks of this slot.
+            // Node IDs are never reused, so remove all tasks in this slot.
             return End(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
@@ -57,7 +57,7 @@ internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options =
             return step;
         }
 
-        // The run is new, or the node is new or has returned. The task that was stopped on this node can still run.
+        // This is a new run, or a new or returning node. A task that was told to stop on this node may still be running.
         SlotTasks current = slot.OfRun(batchJob.GetRun());
         TaskState desired = current.Newest is null
             ? TaskState.Complete

@@ -6,13 +6,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Runs each replicated batch job until the requested number of tasks has completed.</summary>
+/// <summary>Runs each replicated batch job until it reaches the requested number of completions.</summary>
 /// <remarks>
-/// The tasks of a run have slots from 0, as in SwarmKit. A slot is done when one of its tasks has completed. If a task fails or loses its
-/// node, a new task replaces it in the same slot. The restart policy applies, but a completed task is never restarted. A new run stops the
-/// tasks of the previous run first.
+/// Slots are numbered from 0, as in SwarmKit, and a slot is done once any of its tasks completes. A task that fails or loses its node is
+/// replaced in the same slot, subject to the restart policy. Completed tasks are never restarted. A new run first stops the previous run's
+/// tasks.
 /// </remarks>
-/// <param name="options">The options. Null means the defaults.</param>
+/// <param name="options">The options, or null to use the defaults.</param>
 internal sealed class ReplicatedBatchJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     public override string Name => "replicated-job";
@@ -26,12 +26,12 @@ internal sealed class ReplicatedBatchJobOrchestrator(OrchestrationOptions? optio
     private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksBySlot(serviceId, key.Slot - 1);
 
-    // The tasks of a run keep their spec. A changed spec applies to the next run.
+    // Existing tasks keep their spec. Changes apply to the next run.
     private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => false;
 
     private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, ControllerTime time)
     {
-        // A change of a scheduled batch job can lower the number of slots during a run.
+        // Updating a scheduled batch job can reduce the slot count mid-run.
         bool isNeeded = key.Slot <= (entry.Service.Spec?.ReplicatedJob?.TotalCompletions ?? 0);
         return BatchJobSlotPlanner.Plan(entry.Service, key, slot, mayReplace: isNeeded, head, time, Options);
     }
@@ -43,8 +43,8 @@ internal sealed class ReplicatedBatchJobOrchestrator(OrchestrationOptions? optio
             return [];
         }
 
-        // A batch job can be created with 0 tasks and scaled later. Its limit is then 0, too. In SwarmKit, such a batch job never starts a
-        // task.
+        // A job created with 0 tasks and scaled up later still has a MaxConcurrent of 0. Treat that as unlimited, unlike SwarmKit, which
+        // never starts such a job.
         ulong max = batchJob.MaxConcurrent == 0 ? batchJob.TotalCompletions : batchJob.MaxConcurrent;
         ulong used = (ulong)entry.SlotsInUse.Count;
         ulong active = (ulong)entry.ActiveSlots;

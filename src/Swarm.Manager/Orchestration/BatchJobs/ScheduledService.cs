@@ -9,7 +9,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A service with a schedule. Its tasks show the state of its runs.</summary>
+/// <summary>Plans a scheduled service's runs, deriving their state from its tasks.</summary>
 internal sealed class ScheduledService(Service batchJob, IStoreReader head) : CronPlanner
 {
     protected override string Rule => BatchJobSchedule.Describe(batchJob.Spec);

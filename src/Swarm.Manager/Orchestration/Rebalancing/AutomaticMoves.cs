@@ -10,25 +10,25 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Requests the moves that spread the services whose code is part of the applications. Not thread-safe.</summary>
+/// <summary>Automatically requests task moves to keep in-process services evenly spread. Not thread-safe.</summary>
 /// <remarks>
-/// The constraint for the version of the program identifies these services. So their specs need no setting, and an upgrade does not
-/// change them. Only the delays are kept in memory. A new leader starts with the first delay.
+/// These services are recognized by their application version constraint, so their specs need no extra setting and don't change on upgrade.
+/// Move delays are held only in memory and reset when the leader changes.
 /// </remarks>
-/// <param name="placement">The options of the scheduler, with its plugins.</param>
+/// <param name="placement">The scheduler options, including placement plugins.</param>
 internal sealed class AutomaticMoves(PlacementOptions placement)
 {
     private const string TimerKey = "automatic";
     private const int MaxMoves = 100;
     private const int MaxParallel = 3;
 
-    // A plan waits until nothing has changed for some time. In a cluster that always changes, it waits only for this time.
+    // Planning waits for a quiet period. This caps the wait in a cluster that never settles.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
     private readonly HashSet<string> _services = new(StringComparer.Ordinal);
     private readonly MoveDelays _delays = new();
 
-    // The nodes that have started to accept tasks, and the nodes that got tasks from the current request. Their delays must start.
+    // Nodes whose move delay has yet to be started: those that just began accepting tasks, and the targets of the current request.
     private readonly HashSet<string> _arrived = new(StringComparer.Ordinal);
     private readonly HashSet<string> _targets = new(StringComparer.Ordinal);
     private bool _hasChanged;
@@ -68,8 +68,8 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         _hasChanged = true;
     }
 
-    /// <summary>Requests moves, if a plan is due and has some. Call it only while no request is active.</summary>
-    /// <returns>False if the turn has no room for the request.</returns>
+    /// <summary>Computes a plan if one is due and requests its moves. Must not be called while a request is active.</summary>
+    /// <returns>False if the request doesn't fit in the current turn.</returns>
     public bool TryRequest(IControllerContext context)
     {
         DateTimeOffset now = context.Now;
@@ -110,7 +110,7 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         return true;
     }
 
-    // A task that must not restart would lose its work.
+    // Moving a task that has restarts disabled would lose its work.
     private static bool Spreads(Service? service) =>
         service?.Spec is { Replicated: not null, Task.Placement: { } rules } spec
         && spec.Task.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
@@ -150,7 +150,7 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         }
         catch (Exception e) when (context.TrySkip(context.Head.Get<Service>(_services.Min(StringComparer.Ordinal)!)!, e))
         {
-            // The exception of a placement plugin must not end the leadership term.
+            // A placement plugin that throws must not cost this manager its leadership.
             return [];
         }
 

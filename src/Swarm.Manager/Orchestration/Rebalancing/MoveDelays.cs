@@ -4,27 +4,27 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides how long a node or a lease waits before it takes part in an automatic move. Each move doubles the next delay. So work does not
-/// follow a node that fails again and again. Deterministic. Not thread-safe.
+/// Tracks the cooldown before a node or lease is eligible for an automatic move. The delay doubles with each move, which keeps work from
+/// returning to a flapping node. Deterministic and not thread-safe.
 /// </summary>
 internal sealed class MoveDelays
 {
-    /// <summary>The delay without earlier moves.</summary>
+    /// <summary>The initial delay, used when there have been no recent moves.</summary>
     public static readonly TimeSpan First = TimeSpan.FromSeconds(10);
 
-    // The longest delay is about 21 minutes.
+    // Caps the delay at about 21 minutes.
     private const int MaxDoublings = 7;
 
-    // After this time without a move, the delay is the first delay again.
+    // The delay resets after this long without a move.
     private static readonly TimeSpan Memory = TimeSpan.FromHours(1);
 
     private readonly Dictionary<string, (int Moves, DateTimeOffset LastMove, DateTimeOffset End)> _delays = new(
         StringComparer.OrdinalIgnoreCase
     );
 
-    /// <summary>Starts the delay of a node or a lease again.</summary>
-    /// <param name="name">The id of the node, or the name of the lease.</param>
-    /// <param name="hasMoved">Whether the reason is a move.</param>
+    /// <summary>Restarts the delay for a node or lease.</summary>
+    /// <param name="name">The node ID or lease name.</param>
+    /// <param name="hasMoved">Whether a move triggered the restart.</param>
     public void Start(string name, DateTimeOffset now, bool hasMoved = false)
     {
         (int moves, DateTimeOffset lastMove, _) = _delays.GetValueOrDefault(name);
@@ -32,12 +32,12 @@ internal sealed class MoveDelays
         _delays[name] = (moves, hasMoved ? now : lastMove, now + ExponentialBackoff.GetDelay(First, TimeSpan.MaxValue, moves + 1));
     }
 
-    /// <summary>Gets whether a delay has not ended.</summary>
+    /// <summary>Determines whether a delay is still in effect.</summary>
     public bool IsWaiting(string name, DateTimeOffset now) => _delays.GetValueOrDefault(name).End > now;
 
-    /// <summary>Gets the time at which the next delay ends. Null if nothing waits.</summary>
+    /// <summary>Gets the time the next delay expires, or null if none is in effect.</summary>
     public DateTimeOffset? GetNextEnd(DateTimeOffset now) => _delays.Values.Min(d => d.End > now ? d.End : (DateTimeOffset?)null);
 
-    /// <summary>Forgets a node or a lease.</summary>
+    /// <summary>Stops tracking a node or lease.</summary>
     public void Remove(string name) => _delays.Remove(name);
 }

@@ -7,10 +7,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The state of a move. It follows from the two tasks, so a new leader finds the same state.</summary>
-/// <param name="Due">The time to check the move again, even if nothing changed. Null means never.</param>
-/// <param name="Reason">The reason of a failure. Otherwise empty.</param>
-/// <param name="MustCancel">Whether the new task must be removed, because it has not started.</param>
+/// <summary>The state of a move, derived from the old and new tasks so that it survives a leader change.</summary>
+/// <param name="Due">When to recheck the move even if nothing has changed, or null if no timer is needed.</param>
+/// <param name="Reason">The failure reason, or empty if the move hasn't failed.</param>
+/// <param name="MustCancel">Whether the new task failed to start and must be removed.</param>
 internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due = null, string Reason = "", bool MustCancel = false)
 {
     public static MoveState Of(TaskMoveInProgress move, IStoreReader head, ControllerTime time, TimeSpan startTimeout)
@@ -22,7 +22,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
             return new MoveState(MoveResult.Failed, Reason: $"the new task {after.Id} failed: {error}");
         }
 
-        // An update, a smaller number of replicas or a drained node can end the new task.
+        // An update, scale-down or node drain may have stopped the new task.
         bool isReplaced = after is null || after.DesiredState > TaskState.Running || after.ObservedState().IsTerminal();
         ClusterTask? before = head.Get<ClusterTask>(move.Move.TaskId);
         if (before is not null && before.DesiredState > TaskState.Running && RestartSupervisor.MayStillRun(before, head))
@@ -37,7 +37,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
 
         if (after.ObservedState() == TaskState.Running)
         {
-            // The orchestrator stops the old task in this turn or in the next one.
+            // The orchestrator will stop the old task in this turn or the next.
             return new MoveState(before is { DesiredState: <= TaskState.Running } ? MoveResult.InProgress : MoveResult.Moved);
         }
 
@@ -57,16 +57,16 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
     }
 }
 
-/// <summary>The results of a move.</summary>
+/// <summary>The outcome of a move.</summary>
 internal enum MoveResult
 {
     /// <summary>The new task is starting, or the old task is stopping.</summary>
     InProgress,
 
-    /// <summary>The new task runs, and the old task has stopped.</summary>
+    /// <summary>The new task is running and the old task has stopped.</summary>
     Moved,
 
-    /// <summary>The move is no longer possible or useful. The slot keeps the task that it has.</summary>
+    /// <summary>The move is no longer possible or useful. The slot keeps its current task.</summary>
     Skipped,
 
     /// <summary>The new task failed.</summary>

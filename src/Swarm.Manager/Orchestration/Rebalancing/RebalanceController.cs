@@ -9,18 +9,18 @@ using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>Makes the requested moves of tasks, a few at a time. Not thread-safe.</summary>
+/// <summary>Carries out requested task moves, a few at a time. Not thread-safe.</summary>
 /// <remarks>
-/// A request comes from a user, or from <see cref="AutomaticMoves"/>.
-/// The controller only creates the new task, with a label that names the old task. The orchestrator stops the old task when the new
-/// task runs (<see cref="SlotPlanner"/>). If a new task fails, no more moves start.
+/// Requests come from users or <see cref="AutomaticMoves"/>. This controller only creates the new task, labeled with the ID of the one it
+/// replaces. The orchestrator stops the old task once the new one is running (see <see cref="SlotPlanner"/>). If a new task fails, no
+/// further moves are started.
 /// </remarks>
-/// <param name="options">The options, with the time that a new task has to run.</param>
+/// <param name="options">The orchestration options, which supply the start timeout for new tasks.</param>
 internal sealed class RebalanceController(OrchestrationOptions options) : IController
 {
     /// <summary>
-    /// The time without progress after which a request ends. So it does not continue by surprise, for example after a SwarmKit manager has
-    /// led the cluster for days.
+    /// How long a request can stall before it is abandoned. This keeps a stale request from resuming unexpectedly, such as after a SwarmKit
+    /// manager has been leader for days.
     /// </summary>
     public static readonly TimeSpan MaxIdleTime = TimeSpan.FromHours(1);
 
@@ -106,7 +106,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             return status.InProgress.Count == 0 ? Complete : null;
         }
 
-        // Two tasks of a service never move at the same time. So most of its tasks keep their connections and their caches.
+        // Move only one task per service at a time, so that the others keep their connections and caches.
         TaskMove first = moves[next];
         return status.InProgress.Any(m => m.Move.ServiceId == first.ServiceId) ? null : tx => Start(tx, first);
     }
@@ -131,7 +131,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         RebalanceRequests.WriteStatus(tx, status);
     }
 
-    // The cluster can have changed since the plan was created.
+    // The cluster may have changed since the plan was created.
     private static bool IsPossible(IStoreReader head, TaskMove move)
     {
         if (head.Get<Service>(move.ServiceId) is not { Spec.Replicated: not null } service)

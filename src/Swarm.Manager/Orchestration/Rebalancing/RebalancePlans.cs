@@ -12,23 +12,23 @@ using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Manager;
 
-/// <summary>Calculates which running tasks would be better on another node. Thread-safe.</summary>
+/// <summary>Computes which running tasks should move to another node. Thread-safe.</summary>
 /// <remarks>
-/// Only tasks of replicated services with the strategy <c>spread</c> move. Global services have a task on each node anyway, and the
-/// strategy <c>binpack</c> does not need equal nodes.
+/// Only replicated services that use the <c>spread</c> strategy are rebalanced. Global services already run on every node, and
+/// <c>binpack</c> doesn't aim for an even load.
 /// </remarks>
 internal static class RebalancePlans
 {
-    /// <summary>Creates a plan. Changes nothing.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="serviceIds">The services whose tasks may move. Empty means all services.</param>
+    /// <summary>Creates a plan without modifying the cluster.</summary>
+    /// <param name="state">The cluster state.</param>
+    /// <param name="serviceIds">The services to rebalance, or empty for all services.</param>
     /// <param name="maxMoves">The maximum number of moves.</param>
-    /// <param name="placement">The options of the scheduler, with its plugins. Null means the defaults.</param>
+    /// <param name="placement">The scheduler options, including placement plugins, or null to use the defaults.</param>
     /// <param name="takesPart">
-    /// For a plan that no user requested: selects the nodes that can lose and get tasks. Such a plan does not count the tasks of batch
-    /// jobs, because other tasks would move back after each run.
+    /// For automatic plans, selects the nodes that may give up or receive tasks. Automatic plans ignore batch job tasks, which would
+    /// otherwise cause other tasks to move back after every run.
     /// </param>
-    /// <returns>The moves, the number of tasks on each node, and the services whose tasks do not move.</returns>
+    /// <returns>The moves, the task count per node, and the services that can't be rebalanced.</returns>
     public static RebalancePlan Create(
         IStoreReader state,
         IReadOnlyCollection<string> serviceIds,
@@ -113,7 +113,7 @@ internal static class RebalancePlans
         return plan;
     }
 
-    /// <summary>Gets the reason why no task of a service can move now. Null if tasks can move.</summary>
+    /// <summary>Gets the reason a service can't currently be rebalanced, or null if it can.</summary>
     internal static string? FindObstacle(Service service)
     {
         string? label = RebalanceLabels.Get(service.Spec?.Annotations);
@@ -148,14 +148,14 @@ internal static class RebalancePlans
             : null;
     }
 
-    /// <summary>Whether a task runs as its service requests. Other tasks change soon anyway.</summary>
+    /// <summary>Determines whether a task is running and up to date. Any other task is about to change anyway.</summary>
     internal static bool CanMove(ClusterTask task, Service service, IStoreReader state) =>
         task.DesiredState == TaskState.Running
         && task.ObservedState() == TaskState.Running
         && !TaskFreshness.IsDirty(task, service, state.Get<Node>(task.NodeId));
 
-    // A new task does not find the files on another node, or it waits for a cluster volume that the old task uses. Volumes without a name
-    // contain only temporary files.
+    // On another node, the new task would be missing its files or block on a cluster volume held by the old task. Anonymous volumes hold
+    // only temporary files.
     private static bool UsesFiles(TaskSpec? task) =>
         TaskVolumes.GetRequests(task).Count > 0
         || task?.Container?.Mounts.Any(static m => m.Source.Length > 0 && m.Type is not (MountType.Tmpfs or MountType.Npipe)) == true;

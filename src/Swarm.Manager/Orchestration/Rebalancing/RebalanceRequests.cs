@@ -11,12 +11,12 @@ using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Stores the last request to move tasks, in two resources: one with the moves, and one with their progress. So the next leader continues,
-/// and a small step does not write all moves again. Thread-safe.
+/// Persists the latest rebalance request so that a new leader can resume it. Moves and progress are separate resources, to avoid rewriting
+/// the move list at every step. Thread-safe.
 /// </summary>
 internal static class RebalanceRequests
 {
-    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    /// <summary>The resource kind, which is also the name of the extension that defines it.</summary>
     public const string Kind = "swarm.ext.v1.rebalancing";
 
     /// <summary>The maximum number of moves in one request.</summary>
@@ -25,21 +25,20 @@ internal static class RebalanceRequests
     internal const string MovesName = Kind + ".moves";
     internal const string StatusName = Kind + ".status";
 
-    /// <summary>Gets the progress of the last request.</summary>
-    /// <returns>The progress. Its state is NONE if there was no request. The caller can modify it.</returns>
+    /// <summary>Gets the status of the latest request.</summary>
+    /// <returns>A copy of the status that the caller may modify. The state is NONE if no request has been made.</returns>
     public static RebalanceStatus Read(IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(state);
         return Unpack<RebalanceStatus>(state.GetByName<Resource>(StatusName));
     }
 
-    /// <summary>Stores a new request. The leader then starts the moves.</summary>
-    /// <param name="moves">The moves, in their order.</param>
-    /// <param name="maxParallel">The maximum number of moves in progress at the same time. At least 1.</param>
-    /// <returns>The progress.</returns>
+    /// <summary>Stores a new request for the leader to carry out.</summary>
+    /// <param name="moves">The moves, in execution order.</param>
+    /// <param name="maxParallel">The maximum number of concurrent moves. Must be at least 1.</param>
+    /// <returns>The initial status.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: there is no move, or there are more than <see cref="MaxMoves"/>. FailedPrecondition: an earlier request has not
-    /// ended.
+    /// InvalidArgument: there are no moves or more than <see cref="MaxMoves"/>. FailedPrecondition: an earlier request is still active.
     /// </exception>
     public static RebalanceStatus Start(IStoreTransaction tx, IReadOnlyCollection<TaskMove> moves, int maxParallel)
     {
@@ -74,9 +73,9 @@ internal static class RebalanceRequests
         return status;
     }
 
-    /// <summary>Prevents that more moves start. Moves in progress continue. Does nothing if no move is left.</summary>
-    /// <param name="reason">The reason, as a text for people.</param>
-    /// <returns>The progress.</returns>
+    /// <summary>Prevents any remaining moves from starting. Moves already in progress continue.</summary>
+    /// <param name="reason">A human-readable reason.</param>
+    /// <returns>The updated status.</returns>
     public static RebalanceStatus Stop(IStoreTransaction tx, string reason)
     {
         RebalanceStatus status = Read(tx);
@@ -90,18 +89,17 @@ internal static class RebalanceRequests
         return status;
     }
 
-    /// <summary>Whether moves are in progress or will start.</summary>
+    /// <summary>Determines whether any moves are pending or in progress.</summary>
     internal static bool IsActive(RebalanceStatus status) => status.State == State.Running || status.InProgress.Count > 0;
 
-    /// <summary>Gets the requested moves.</summary>
     internal static IReadOnlyList<TaskMove> ReadMoves(IStoreReader state) =>
         Unpack<RequestedTaskMoves>(state.GetByName<Resource>(MovesName)).Moves;
 
-    /// <summary>Reads the message in a resource. Returns an empty message if the resource does not contain it.</summary>
+    /// <summary>Unpacks a resource's payload, or returns an empty message if there is no matching payload.</summary>
     internal static T Unpack<T>(Resource? resource)
         where T : class, IMessage, new() => ManagedKinds.ReadPayload<T>(resource) ?? new T();
 
-    /// <summary>Stores the progress. Sets the end time after the last move.</summary>
+    /// <summary>Stores the status, setting the end time once the last move has finished.</summary>
     internal static void WriteStatus(IStoreTransaction tx, RebalanceStatus status)
     {
         if (!IsActive(status))

@@ -6,10 +6,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that plans and starts moves of running tasks to other nodes. Thread-safe.</summary>
+/// <summary>The gRPC service for planning and starting a rebalance. Thread-safe.</summary>
 internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
 {
-    /// <summary>The maximum number of moves in a plan, if the request does not contain one.</summary>
+    /// <summary>The maximum number of moves in a plan when the request doesn't specify a limit.</summary>
     public const int DefaultMaxMoves = 100;
 
     private const int MaxParallel = 100;
@@ -20,10 +20,11 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
     private readonly Func<CancellationToken, Task<StoreView>> _read;
 
     /// <summary>Creates the service.</summary>
-    /// <param name="writer">The writer of the store.</param>
-    /// <param name="placement">The options of the scheduler, with its plugins. Default: the default values.</param>
-    /// <param name="read">Returns the state for plans. With several managers, the read must be linearizable. Default: the committed state
-    /// of the writer.</param>
+    /// <param name="writer">The store writer.</param>
+    /// <param name="placement">The scheduler options, including placement plugins, or null to use the defaults.</param>
+    /// <param name="read">
+    /// Reads the state to plan against. Must be linearizable in a multi-manager cluster. Defaults to the writer's committed state.
+    /// </param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public RebalanceService(
         StoreWriter writer,

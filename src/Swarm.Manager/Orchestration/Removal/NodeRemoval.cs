@@ -7,10 +7,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Changes the tasks of removed nodes to ORPHANED. This releases their resources, and their services can replace them.</summary>
+/// <summary>Marks tasks on removed nodes as ORPHANED, which releases their resources and allows them to be replaced.</summary>
 /// <remarks>
-/// Each task has its own transaction, because the tasks of a node may not fit into one log entry. If the leader changes in between, the
-/// next leader continues. Not thread-safe.
+/// Uses one transaction per task, because a node's tasks may not fit in a single log entry. If leadership changes partway through, the new
+/// leader finishes the work. Not thread-safe.
 /// </remarks>
 internal sealed class NodeRemoval : IController
 {

@@ -5,11 +5,11 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Removes the tasks of deleted services of any mode. Not thread-safe.</summary>
-/// <remarks>It sets their desired state to REMOVE. Then the agents stop the tasks, and the reaper deletes them.</remarks>
+/// <summary>Removes the tasks of deleted services, regardless of service mode. Not thread-safe.</summary>
+/// <remarks>Sets their desired state to REMOVE, after which the agents stop them and the reaper deletes them.</remarks>
 internal sealed class ServiceRemoval : IController
 {
-    // A service can have more tasks than a turn can write. So its tasks are read once, and not again in each turn.
+    // A service may have more tasks than one turn can write. Queue them once instead of rereading them every turn.
     private readonly WorkQueue<string> _services = new();
     private readonly Queue<string> _tasks = new();
 

@@ -10,9 +10,9 @@ namespace Swarm.Manager;
 
 /// <summary>Deletes tasks that are no longer needed. Not thread-safe.</summary>
 /// <remarks>
-/// These are stopped tasks with the desired state REMOVE, orphaned tasks without a service, and the oldest tasks of each slot beyond the
-/// history limit of the cluster. A batch job also has a limit for its runs. The task because of which an update has failed stays, so that
-/// users can read its logs.
+/// Deletes stopped tasks whose desired state is REMOVE, orphaned tasks with no service, and each slot's oldest tasks beyond the cluster's
+/// history limit. Batch jobs also limit the number of retained runs. A task that caused an update to fail is kept so that users can read
+/// its logs.
 /// </remarks>
 internal sealed class TaskReaper : IController
 {
@@ -22,7 +22,7 @@ internal sealed class TaskReaper : IController
     private long? _limit;
 
     /// <summary>Creates a task reaper.</summary>
-    /// <param name="options">The options. They are used if the cluster has no value. Null means the defaults.</param>
+    /// <param name="options">Fallback options for settings the cluster doesn't specify, or null to use the defaults.</param>
     public TaskReaper(OrchestrationOptions? options = null)
     {
         _options = options ?? new OrchestrationOptions();
@@ -45,8 +45,8 @@ internal sealed class TaskReaper : IController
         }
         else if (change.New is Service service)
         {
-            // The limit of restart attempts decides how many tasks a slot keeps. Also a new limit can allow fewer tasks than the history limit
-            // of the cluster did. A new run of a batch job makes the oldest run obsolete.
+            // The restart attempt limit determines how many tasks a slot retains, and a newly set limit may be lower than the cluster's
+            // history limit. A new batch job run makes the oldest run obsolete.
             if (
                 change.Old is not Service before
                 || MaxAttempts(before) != MaxAttempts(service)
@@ -120,8 +120,8 @@ internal sealed class TaskReaper : IController
             : state == TaskState.Orphaned && (task.ServiceId.Length == 0 || head.Get<Service>(task.ServiceId) is null);
     }
 
-    // The node may never return. If it does, it removes the tasks that it is no longer assigned. Addresses and volumes must not be
-    // reused before then.
+    // The node may never come back. If it does, it removes tasks that are no longer assigned to it, and their addresses and volumes must
+    // not be reused until then.
     private static bool IsAbandoned(ClusterTask task, IStoreReader head) =>
         TaskSettings.IsStandalone(task)
         && task.Networks.Count + task.Volumes.Count == 0
@@ -152,7 +152,7 @@ internal sealed class TaskReaper : IController
         }
         else if (task.ServiceId.Length > 0 && (isNew || task.DesiredState is > TaskState.Running and < TaskState.Remove))
         {
-            // Only the slots of batch jobs depend on the mode of their service.
+            // The slot key depends on the service mode only for batch jobs.
             SlotKey key = task.JobIteration is null ? SlotKey.Of(task) : SlotKey.Of(task, head.Get<Service>(task.ServiceId));
             _slots.Add(new SlotAddress(task.ServiceId, key));
         }

@@ -10,8 +10,8 @@ namespace Swarm.Manager;
 /// <summary>
 /// Removes nodes that will not be used again. Not thread-safe.
 /// <list type="bullet">
-/// <item>Nodes that requested a certificate but never opened a session. A later start with the same token joins as a new node.</item>
-/// <item>Peers that are workers and stay DOWN. If such a host returns, it joins as a new node.</item>
+/// <item>Nodes that requested a certificate but never opened a session. If restarted with the same token, they join as new nodes.</item>
+/// <item>Worker peers that remain DOWN. If they come back, they join as new nodes.</item>
 /// </list>
 /// </summary>
 /// <remarks>
@@ -20,19 +20,19 @@ namespace Swarm.Manager;
 /// </remarks>
 internal sealed class UnusedNodeRemoval : IController
 {
-    /// <summary>The time that a new node has to open its first session: 10 min.</summary>
+    /// <summary>How long a new node has to open its first session.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The time for which an ephemeral peer can be DOWN. It is longer than the stop of a host.</summary>
+    /// <summary>How long an ephemeral peer can stay DOWN before it is removed. Longer than a host takes to shut down.</summary>
     public static readonly TimeSpan EphemeralTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>The time for which a peer with a lasting directory can be off after a normal stop.</summary>
+    /// <summary>How long a peer with a persistent state directory can stay offline after a graceful shutdown.</summary>
     public static readonly TimeSpan StoppedTimeout = TimeSpan.FromDays(1);
 
-    /// <summary>The maximum length of the blacklist. If it is reached, unused nodes stay in the list of nodes.</summary>
+    /// <summary>The certificate blacklist size at which unused nodes are no longer removed.</summary>
     public const int MaxBlacklist = 1_000;
 
-    /// <summary>The same for peers. Each deployment replaces all of them.</summary>
+    /// <summary>The blacklist limit for peers, which is higher because every deployment replaces them all.</summary>
     public const int MaxBlacklistForPeers = 10_000;
 
     private static readonly TimeSpan BlacklistCheckInterval = TimeSpan.FromHours(1);
@@ -61,7 +61,7 @@ internal sealed class UnusedNodeRemoval : IController
         return !_work.TryProcessAll(context, Check);
     }
 
-    // Returns false if the controller cannot write more in this turn.
+    // Returns false if the current turn has no room for more writes.
     private static bool Check(IControllerContext context, string id)
     {
         if (context.Head.Get<Node>(id) is not { } node || FindWait(node) is not ({ } since, var timeout))
@@ -104,7 +104,7 @@ internal sealed class UnusedNodeRemoval : IController
         HostnameReservations.Release(tx, node.Id);
     }
 
-    // Null if the node is in use.
+    // Returns null if the node should be kept.
     private static (DateTimeOffset? Since, TimeSpan Timeout)? FindWait(Node node)
     {
         if (IsUnused(node))
@@ -123,7 +123,7 @@ internal sealed class UnusedNodeRemoval : IController
             return (changed, EphemeralTimeout);
         }
 
-        // A machine that has failed stays in the list, for its operator.
+        // Keep failed machines listed so that the operator can see them.
         return node.IsPeer() && node.HasAnnouncedStop() ? (changed, StoppedTimeout) : null;
     }
 

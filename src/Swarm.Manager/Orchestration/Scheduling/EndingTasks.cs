@@ -9,19 +9,18 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Finds the running tasks that an update or a move ends soon: another task of their slot is starting. They do not count for spreading.
-/// The result depends only on the store. Not thread-safe.
+/// Tracks running tasks whose replacement is already starting as part of an update or move, so that spreading can ignore them. The result
+/// depends only on the store. Not thread-safe.
 /// </summary>
-/// <remarks>
-/// The old tasks of the other slots still count. So each step of an update keeps the tasks spread, also if the update then pauses.
-/// </remarks>
-/// <param name="nodes">Receives the result. Report each task to this set first.</param>
+/// <remarks>Old tasks in other slots still count, so tasks stay evenly spread at every step, even if the update pauses.</remarks>
+/// <param name="nodes">The node set to update. Tasks must be added to it first.</param>
 internal sealed class EndingTasks(NodeSet nodes)
 {
-    // Only these services, and tasks that move, need a look at the slot. A service stays here, because its next spec can end an update.
+    // Slots need checking only for start-first services and moving tasks. A service stays in the set even if its spec changes, since that
+    // can happen mid-update.
     private readonly HashSet<string> _startFirst = new(StringComparer.Ordinal);
 
-    /// <summary>Finds the tasks in a complete state.</summary>
+    /// <summary>Initializes tracking from a full store snapshot.</summary>
     public void Load(IStoreReader state)
     {
         foreach (Service service in state.All<Service>())
@@ -35,7 +34,7 @@ internal sealed class EndingTasks(NodeSet nodes)
         }
     }
 
-    /// <summary>Follows a change.</summary>
+    /// <summary>Applies a store change.</summary>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         switch (change.Subject)

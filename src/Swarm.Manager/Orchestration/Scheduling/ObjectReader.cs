@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Lets placement plugins read the state of the store.</summary>
+/// <summary>Gives placement plugins read access to the store.</summary>
 internal sealed class ObjectReader(IStoreReader head) : IObjectReader
 {
     public T? Get<T>(string id)

@@ -4,16 +4,16 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Reports the placement plugins of a manager, so that the leader can log a difference between managers. Thread-safe.</summary>
-/// <remarks>The names are an engine label in the description of the manager's node, because all managers keep these labels.</remarks>
+/// <summary>Reports a manager's placement plugins so that the leader can log mismatches between managers. Thread-safe.</summary>
+/// <remarks>Plugin names are stored as an engine label in the node description, because every manager preserves those labels.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PlacementPluginReport
 {
-    /// <summary>The engine label with the names of the plugins, separated by commas. Managers without plugins do not have it.</summary>
+    /// <summary>The engine label that holds the comma-separated plugin names. Omitted on managers with no plugins.</summary>
     internal const string Label = "swarm.ext.v1.placement-plugins";
 
-    /// <summary>Adds the names of plugins to the engine labels of a node. Does nothing if there are no plugins.</summary>
-    /// <param name="plugins">The plugins of the application, without the plugins of <see cref="PlacementPlugins.Default"/>.</param>
+    /// <summary>Adds plugin names to a node's engine labels. Does nothing if there are no plugins.</summary>
+    /// <param name="plugins">The application's plugins, excluding those in <see cref="PlacementPlugins.Default"/>.</param>
     /// <param name="engineLabels">The engine labels that the node reports.</param>
     public static void AddTo(IDictionary<string, string> engineLabels, IReadOnlyCollection<IPlacementPlugin> plugins)
     {

@@ -31,7 +31,7 @@ internal sealed class PluginComparison
 
     public void NodeRemoved(string nodeId) => _hasChanged |= _managers.Remove(nodeId);
 
-    /// <summary>Gets the difference between the managers. Null if there is none, or if it was already returned.</summary>
+    /// <summary>Returns a description of the plugin mismatch, or null if there is none or it has already been reported.</summary>
     public string? TakeDifference()
     {
         if (!_hasChanged)

@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// scheduler retry. Thread-safe, because requested rebalancing plans are computed outside the writer.
 /// </summary>
 /// <param name="faults">Receives the reports.</param>
-/// <param name="wake">Requests a turn of the scheduler.</param>
+/// <param name="wake">Wakes the scheduler.</param>
 internal sealed class PluginRetries(ExtensionFaults faults, Action wake)
 {
     private readonly Lock _gate = new();

@@ -9,12 +9,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>
-/// Assigns nodes to pending tasks: PENDING → ASSIGNED. If no node is suitable, <c>status.err</c> has the reason. Not thread-safe.
-/// </summary>
+/// <summary>Assigns PENDING tasks to nodes. If no node is suitable, the reason is recorded in <c>status.err</c>. Not thread-safe.</summary>
 /// <remarks>
-/// A rejected task is tried again only after a change that can help it. A task that must stop before it has a node becomes SHUTDOWN. Only
-/// READY and ACTIVE nodes get tasks. The node, the claims and the volumes of a task are written in one transaction.
+/// Only READY, ACTIVE nodes receive tasks. An unschedulable task is retried only after a relevant change, and a task stopped before
+/// assignment goes straight to SHUTDOWN. A task's node, claims and volumes are written in a single transaction.
 /// </remarks>
 internal sealed class SchedulingController : IController
 {
@@ -26,9 +24,9 @@ internal sealed class SchedulingController : IController
 
     /// <summary>Creates a scheduling controller.</summary>
     /// <param name="options">
-    /// The options. Only the options for placement are used: they contain the placement plugins. Null means the defaults.
+    /// The orchestration options, or null to use the defaults. Only the placement and plugin settings are used.
     /// </param>
-    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public SchedulingController(OrchestrationOptions? options = null)
     {
         _queue = new PlacementQueue((options ?? new OrchestrationOptions()).Placement);
@@ -39,7 +37,7 @@ internal sealed class SchedulingController : IController
     public string Name => "scheduler";
 
     /// <summary>
-    /// Gets the queue, to read the resources of the nodes and the number of pending tasks. Use it only in the writer's turn.
+    /// Gets the placement queue, which exposes node resources and the pending task count. Access it only during the store writer's turn.
     /// </summary>
     public PlacementQueue Queue => _queue;
 
@@ -132,7 +130,7 @@ internal sealed class SchedulingController : IController
         }
         catch (SwarmException e)
         {
-            // The task does not fit into a log entry. The other tasks must not wait for it.
+            // The task is too large for a log entry. Don't let it block the others.
             context.ReportError(e);
             return PlacementResult.Dropped;
         }
@@ -159,7 +157,7 @@ internal sealed class SchedulingController : IController
         return expected.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, expected);
     }
 
-    // Requests a volume on a node, unless it has a status there already.
+    // Requests that a volume be published on a node, unless it already has a publish status there.
     private static void RequestVolume(IStoreTransaction tx, string volumeId, string nodeId)
     {
         if (tx.Get<Volume>(volumeId) is { } volume && volume.FindStatus(nodeId) is null)
@@ -187,7 +185,7 @@ internal sealed class SchedulingController : IController
                 )
         );
 
-    // A task with the desired state REMOVE needs no change: it is deleted.
+    // Tasks with the desired state REMOVE are about to be deleted, so they need no update.
     private static bool IsUnwanted(ClusterTask task) =>
         task.DesiredState is > TaskState.Complete and < TaskState.Remove && task.ObservedState() < TaskState.Assigned;
 

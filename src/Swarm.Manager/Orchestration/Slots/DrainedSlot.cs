@@ -9,18 +9,18 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Moves a slot away from a draining node. The old task runs until its successor is ready, or for stop-first, until the successor is prepared.
-/// The result depends only on the store and the time.
+/// Migrates a slot off a draining node. The old task keeps running until its successor is running or, with stop-first, ready to start. The
+/// result depends only on the store and the current time.
 /// </summary>
 /// <remarks>
-/// A drain is no update: the successor gets the spec of the old task. It is the main task of the slot, so an update then replaces it by
-/// its own rules. If the drain ends early, <see cref="SlotPlanner"/> keeps one of the two tasks.
+/// A drain is not an update, so the successor inherits the old task's spec. It becomes the slot's main task, which an update can then
+/// replace as usual. If the drain is cut short, <see cref="SlotPlanner"/> keeps one of the two tasks.
 /// </remarks>
 internal static class DrainedSlot
 {
     private static readonly TimeSpan MinRetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Finds the task of a slot that waits for its successor. Null if there is none.</summary>
+    /// <summary>Returns the task in a slot that is waiting for a successor, or null if there is none.</summary>
     public static ClusterTask? FindOldTask(Service service, SlotTasks slot, IStoreReader head)
     {
         foreach (ClusterTask task in slot.Runnable)
@@ -34,13 +34,13 @@ internal static class DrainedSlot
         return null;
     }
 
-    /// <summary>Decides the next change of a slot with such a task.</summary>
+    /// <summary>Plans the next change to a slot whose task is being drained.</summary>
     public static SlotDecision Plan(Service service, SlotKey key, SlotTasks slot, ClusterTask old, IStoreReader head, ControllerTime time)
     {
         ClusterTask[] others = Array.FindAll(slot.Runnable, t => t.Id != old.Id);
         ClusterTask? successor = Array.FindLast(others, t => IsReady(t, head)) ?? others.LastOrDefault();
 
-        // A move that has started first continues so, also if the service now has only one replica.
+        // A move that began as start-first stays that way, even if the service now has only one replica.
         bool startsFirst =
             successor?.DesiredState == TaskState.Running
             || DrainRules.GetOrder(service.Spec, old, head.Get<Node>(old.NodeId)!) == DrainOrder.StartFirst;
@@ -90,7 +90,7 @@ internal static class DrainedSlot
     private static bool IsReady(ClusterTask task, IStoreReader head) =>
         task.ObservedState() == TaskState.Running && !NodeDrain.MustLeave(task, head);
 
-    // The old task can have the cluster volume that the successor needs.
+    // The old task may be holding a cluster volume that the successor needs.
     private static bool IsPrepared(ClusterTask task) =>
         task.ObservedState() >= TaskState.Ready || PendingReason.Has(task, PlacementReason.VolumeNotAvailable);
 

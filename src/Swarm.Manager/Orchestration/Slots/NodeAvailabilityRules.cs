@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Decides what the state of a node means for its tasks.</summary>
+/// <summary>Determines how a node's state affects its tasks.</summary>
 internal static class NodeAvailabilityRules
 {
     public static bool AcceptsTasks(Node node) =>
@@ -13,7 +13,7 @@ internal static class NodeAvailabilityRules
         && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
         && !OtherCluster.Stops(node);
 
-    /// <summary>Whether a change of a node can affect its tasks, or allow new tasks.</summary>
+    /// <summary>Determines whether a node change could affect existing tasks or allow new ones.</summary>
     public static bool CanAffectTasks(Node? before, Node? after) =>
         before is null
         || after is null

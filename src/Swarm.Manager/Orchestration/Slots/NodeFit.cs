@@ -7,22 +7,23 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks whether a spec allows a node, without regard to the load of the node.</summary>
+/// <summary>Checks whether a node is eligible for a task spec, ignoring its load.</summary>
 internal static class NodeFit
 {
     private const string ApplicationKey = "engine.labels." + ApplicationLabels.ServicePrefix;
 
-    /// <summary>Whether the node meets all placement constraints. No node meets an invalid constraint.</summary>
+    /// <summary>Determines whether a node satisfies all placement constraints. An invalid constraint never matches.</summary>
     public static bool Matches(TaskSpec? spec, Node node) => MeetsAll(spec, node, static (constraint, node) => constraint.Matches(node));
 
     /// <summary>
-    /// Whether a task can stay on its node. In contrast to <see cref="Matches"/>, a constraint is met while the node has not reported the value.
+    /// Determines whether a task can stay on its node. Unlike <see cref="Matches"/>, treats a constraint as satisfied if the node hasn't
+    /// reported the value yet.
     /// </summary>
     public static bool Allows(TaskSpec? spec, Node node) => MeetsAll(spec, node, static (constraint, node) => constraint.Allows(node));
 
     /// <summary>
-    /// Whether a task of an earlier spec stays on its node until the application of the node is updated. The code of the task is part of
-    /// this program. So the node cannot run the current spec yet, and without this rule it would run nothing.
+    /// Determines whether an outdated in-process task should keep running until its node's application is upgraded. The node can't run the
+    /// current spec until then, and would otherwise run nothing.
     /// </summary>
     public static bool WaitsForApplication(ClusterTask task, TaskSpec? current, Node node) =>
         LacksOnlyApplication(current, node) && Allows(task.Spec, node);

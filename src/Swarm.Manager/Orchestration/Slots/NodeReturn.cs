@@ -9,31 +9,31 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Lets a task continue if its node was DOWN, and returns before a replacement has started. Often, only the agent of the node was away. The
-/// node has not received the request to stop the task, because it gets its assignments only after this decision. The same applies to
-/// a task inside a program that only seemed to have ended.
+/// Reinstates a task if its node comes back from DOWN before a replacement has started, since often only the agent was unreachable. The
+/// node hasn't seen the stop request, because it receives its assignments only after this decision. Also covers in-process tasks whose host
+/// was wrongly presumed to have exited.
 /// </summary>
 internal static class NodeReturn
 {
-    // Marks a task whose stop was requested while its node was DOWN. The value is empty until the node returns.
+    // Marks a task that was told to stop while its node was DOWN. The value is empty until the node comes back.
     private const string Label = "swarm.ext.v1.stopped-while-down";
     private const string Continued = "continued";
     private const string Replaced = "replaced";
 
-    /// <summary>Marks a task whose stop is requested while its node is DOWN.</summary>
+    /// <summary>Records that a task was told to stop while its node was DOWN.</summary>
     public static ClusterTask Mark(ClusterTask task) => WithMark(task, "");
 
     /// <summary>
-    /// Whether a task continued after its node was DOWN. If it has ended, the reason is probably that the machine was off. This is no restart
-    /// attempt.
+    /// Determines whether a task was reinstated after its node was DOWN. If such a task has exited, the machine was probably powered off,
+    /// so it doesn't use up a restart attempt.
     /// </summary>
     public static bool HasContinued(ClusterTask task) => GetMark(task) == Continued;
 
-    /// <summary>Whether the node of a task was DOWN while the task had to run.</summary>
+    /// <summary>Determines whether a task's node went DOWN while the task should have been running.</summary>
     public static bool WasLost(ClusterTask task) => GetMark(task) is not null;
 
-    /// <summary>Decides about a task whose node has returned.</summary>
-    /// <returns>The next change of the slot. Null if there is no such task.</returns>
+    /// <summary>Decides whether to reinstate a task whose node has come back.</summary>
+    /// <returns>The next change to the slot, or null if it has no such task.</returns>
     public static SlotDecision? Plan(Service service, SlotTasks slot, IStoreReader head)
     {
         foreach (ClusterTask task in slot.All)
@@ -66,7 +66,7 @@ internal static class NodeReturn
         && task.GetVolumes().All(v => head.Get<Volume>(v.Id) is not { Spec.Availability: VolumeSpec.Types.VolumeAvailability.Drain })
         && !Array.Exists(slot.Runnable, static t => t.ObservedState() is >= TaskState.Starting and <= TaskState.Running);
 
-    // Meanwhile, a later task has run on another node, and has the newest data.
+    // True if a newer task has since run on another node, which now holds the latest data.
     private static bool HasOldData(ClusterTask task, ServiceSpec service, IStoreReader head) =>
         LocalVolumes
             .GetSources(task.Spec)
@@ -74,7 +74,7 @@ internal static class NodeReturn
             .Select(source => DataLocationRecords.Read(head.Get<Resource>(DataLocationRecords.GetId(service, task, source))))
             .Any(location => location is not null && location.NodeId != task.NodeId);
 
-    // The node now stops a task that does not continue, so it cannot continue later.
+    // The decision is final, because the node will now stop any task that isn't reinstated.
     private static Action<IStoreTransaction> Write(ClusterTask task, SlotTasks slot, bool continues) =>
         tx =>
         {

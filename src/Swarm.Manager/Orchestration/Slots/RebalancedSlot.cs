@@ -9,20 +9,17 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Moves a slot to another node on request. The new task starts first, and has a label with the id of the old task. So the next leader
-/// continues the move.
+/// Moves a slot to another node during a rebalance. The new task starts first and is labeled with the old task's ID, so a new leader can
+/// resume the move.
 /// </summary>
 internal static class RebalancedSlot
 {
-    /// <summary>Finds the task that will replace the main task of a slot, because the slot moves.</summary>
-    /// <param name="service">The service of the slot.</param>
-    /// <param name="slot">The tasks of the slot.</param>
-    /// <param name="main">
-    /// The main task. It becomes the new task if that runs, or if the old task cannot stay on its node. Then the old task is no longer
-    /// necessary.
-    /// </param>
+    /// <summary>Finds the task that will take over from a slot's main task in a move.</summary>
+    /// <param name="service">The service that owns the slot.</param>
+    /// <param name="slot">The tasks in the slot.</param>
+    /// <param name="main">The main task. Updated to the new task once that is running or the old task must leave its node.</param>
     /// <param name="head">The current state.</param>
-    /// <returns>The new task, which must start beside the main task. Null if there is none. An update of the service ends the move.</returns>
+    /// <returns>The new task to start alongside the main task, or null if there is none. A service update cancels the move.</returns>
     public static ClusterTask? FindSuccessor(Service service, SlotTasks slot, ref ClusterTask main, IStoreReader head)
     {
         if (slot.Runnable.Length == 1)

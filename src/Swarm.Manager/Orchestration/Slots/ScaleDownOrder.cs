@@ -7,8 +7,10 @@ namespace Swarm.Manager;
 /// <summary>Selects the slots to remove when a service has too many.</summary>
 internal static class ScaleDownOrder
 {
-    /// <summary>Selects slots of a service. If its tasks stay with their data, the highest slots are first, as in a StatefulSet of Kubernetes.</summary>
-    /// <remarks>Otherwise a slot that waits for its data would be removed, and a newer slot with an empty volume would take its place.</remarks>
+    /// <summary>
+    /// Selects the slots to remove. If tasks are pinned to their data, the highest slots go first, as in a Kubernetes StatefulSet.
+    /// </summary>
+    /// <remarks>Otherwise, a slot waiting for its data could be removed in favor of a newer one with an empty volume.</remarks>
     public static List<SlotKey> Choose(
         ServiceSpec service,
         SortedDictionary<SlotKey, SlotInfo> slots,
@@ -19,19 +21,20 @@ internal static class ScaleDownOrder
             ? [.. slots.Keys.Reverse().Take(excess)]
             : Choose(slots, excess, busy);
 
-    /// <summary>Selects slots on the nodes with the most tasks of the service first, so that the remaining tasks are well spread.</summary>
+    /// <summary>
+    /// Selects the slots to remove, starting with the nodes that run the most replicas so that the rest stay evenly spread.
+    /// </summary>
     /// <remarks>
-    /// As in Kubernetes, slots without a node are before all others, and then slots whose task does not run. Busy slots are last. On equal nodes, slots with a higher
-    /// number are first.
+    /// As in Kubernetes, unassigned slots go first, followed by those whose task isn't running. Busy slots go last. Ties go to the higher
+    /// slot number.
     /// </remarks>
     /// <param name="slots">The slots in use, in order.</param>
     /// <param name="excess">The number of slots to remove. It must not exceed the number of slots.</param>
-    /// <param name="busy">The numbers of the slots that have clients or work. Null if that is unknown.</param>
-    /// <returns>The slots, in the order of removal.</returns>
+    /// <param name="busy">The numbers of the slots that are serving clients or doing work, or null if unknown.</param>
+    /// <returns>The slots, in removal order.</returns>
     public static List<SlotKey> Choose(IEnumerable<KeyValuePair<SlotKey, SlotInfo>> slots, int excess, IReadOnlySet<ulong>? busy = null)
     {
-        // Number the tasks on each node in the order in which they would be kept: running tasks first, then low slots. Tasks with the
-        // highest numbers are removed.
+        // Number each node's tasks by retention priority (running, then busy, then lowest slot), and remove the highest numbers first.
         var copies = new Dictionary<string, int>(StringComparer.Ordinal);
         var ranked = new List<(bool IsStopped, bool IsIdle, int Copy, SlotKey Key)>();
         var kept = slots.OrderByDescending(static s => s.Value.IsRunning).ThenBy(s => IsIdle(s.Key)).ThenBy(static s => s.Key);

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager;
 
-/// <summary>The data that an orchestrator keeps about a service. All of it can be rebuilt from the store.</summary>
+/// <summary>An orchestrator's cached state for a service. It can be fully rebuilt from the store.</summary>
 internal sealed class ServiceEntry(Service service)
 {
     private ServiceSpec? _spec;
@@ -25,13 +25,13 @@ internal sealed class ServiceEntry(Service service)
     /// <summary>Free slots that still have old tasks.</summary>
     public SortedSet<SlotKey> FreeSlotsWithTasks { get; } = [];
 
-    /// <summary>The number of slots in which a task runs or will run.</summary>
+    /// <summary>The number of slots with a running or pending task.</summary>
     public int ActiveSlots { get; private set; }
 
-    /// <summary>The slots whose task waits until another service is ready.</summary>
+    /// <summary>The slots that are waiting for a dependency to become ready.</summary>
     public SortedSet<SlotKey> HeldSlots { get; } = [];
 
-    /// <summary>Whether another service may have become ready, so that <see cref="HeldSlots"/> must be checked.</summary>
+    /// <summary>Whether <see cref="HeldSlots"/> needs rechecking because a dependency may have become ready.</summary>
     public bool MustCheckHeldSlots { get; set; }
 
     public SortedSet<SlotKey> SlotsToCheck { get; } = [];
@@ -39,12 +39,10 @@ internal sealed class ServiceEntry(Service service)
     public UpdateProgress Update { get; private set; } = new();
 
     /// <summary>Stores the new version of the service.</summary>
-    /// <returns>
-    /// True if all slots must be checked again, because the spec changed, or an update or the run of a batch job started.
-    /// </returns>
+    /// <returns>True if all slots need rechecking, because the spec changed or an update or batch job run started.</returns>
     public bool Refresh(Service now)
     {
-        // The promotion stops the tasks of a global service whose nodes do not meet the new constraints.
+        // Promoting a global service's canaries stops its tasks on nodes that don't satisfy the new constraints.
         bool isPromoted = now.Spec?.Global is not null && Service.HasActiveCanaries() && !now.HasActiveCanaries();
         Service = now;
         if (
@@ -98,9 +96,7 @@ internal sealed class ServiceEntry(Service service)
         }
     }
 
-    /// <summary>
-    /// Gets the lowest free slot. It remembers this slot, so that the lower slots are not checked again for each new task.
-    /// </summary>
+    /// <summary>Gets the lowest free slot, caching the result to avoid rescanning lower slots for each new task.</summary>
     public ulong FirstFreeSlot()
     {
         while (SlotsInUse.ContainsKey(SlotKey.Numbered(_firstFree)))
@@ -113,11 +109,10 @@ internal sealed class ServiceEntry(Service service)
 
     /// <summary>Gets the slots to remove when the service has more slots than desired.</summary>
     /// <remarks>
-    /// A large service needs many turns to scale down. The slots are selected only once, because a new selection in each turn would take
-    /// quadratic time.
+    /// Scaling down a large service takes many turns. The selection is cached because recomputing it every turn would take quadratic time.
     /// </remarks>
     /// <param name="desired">The desired number of slots. It must be lower than the current number.</param>
-    /// <param name="findBusy">Finds the slots that have clients or work.</param>
+    /// <param name="findBusy">Finds the slots that are serving clients or doing work.</param>
     public IEnumerable<SlotKey> SlotsToRemove(ulong desired, Func<IReadOnlySet<ulong>> findBusy)
     {
         int excess = checked((int)((ulong)SlotsInUse.Count - desired));

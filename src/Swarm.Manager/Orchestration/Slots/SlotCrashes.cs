@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Counts the host crashes of an in-process slot as its tasks replace each other. Pure.</summary>
+/// <summary>Carries an in-process slot's host crash count from one task to the next. Has no side effects.</summary>
 internal static class SlotCrashes
 {
     /// <summary>Gives a new task the crash record of the task that it replaces. A new or forced spec starts without one.</summary>

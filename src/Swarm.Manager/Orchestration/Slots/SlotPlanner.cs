@@ -9,18 +9,18 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides the next change of a slot: replace a task that ended or must leave its node, start a waiting replacement, or stop a surplus
-/// task. The result depends only on the store and the time.
+/// Plans the next change to a slot: replacing a terminated or evicted task, starting a waiting replacement, or stopping a surplus task. The
+/// result depends only on the store and the current time.
 /// </summary>
 internal static class SlotPlanner
 {
-    /// <summary>Decides the next change of a slot.</summary>
-    /// <param name="service">The service of the slot.</param>
-    /// <param name="slot">The tasks of the slot.</param>
+    /// <summary>Plans the next change to a slot.</summary>
+    /// <param name="service">The service that owns the slot.</param>
+    /// <param name="slot">The tasks in the slot.</param>
     /// <param name="mayReplace">Whether new tasks are allowed in the slot.</param>
     /// <param name="head">The current state.</param>
     /// <param name="time">The current time.</param>
-    /// <param name="options">The timeouts.</param>
+    /// <param name="options">The orchestration options, which supply the timeouts.</param>
     /// <returns>The next change.</returns>
     public static SlotDecision Plan(
         Service service,
@@ -80,13 +80,13 @@ internal static class SlotPlanner
             return new SlotDecision(info, main, null, null);
         }
 
-        // A waiting replacement can fail before it may start, for example because its image is missing. It then keeps its place until its
-        // restart delay is over. Otherwise a new task would be created for each failure, without any delay.
+        // A replacement can fail while waiting to start, for example if its image is missing. Leave it in place until its restart delay
+        // elapses, to avoid creating tasks in a tight loop.
         bool isPreparing = kept?.IsBeingReplaced() == true && PullBeforeStop.IsPreparing(main);
         return new SlotDecision(info, main, early || isPreparing || !waits ? null : Write(main, slot.Goal), early ? due : null);
     }
 
-    // A separate method. Otherwise each call of the others would allocate memory for the lambda, even without a write.
+    // Kept separate so that callers allocate the closure only when there is a write.
     internal static Action<IStoreTransaction> Write(ClusterTask task, TaskState desired) => tx => tx.SetDesiredState(task.Id, desired);
 
     private static Action<IStoreTransaction> Keep(ClusterTask task) =>
@@ -123,7 +123,7 @@ internal static class SlotPlanner
             return new SlotDecision(info, main, Write(main, TaskState.Shutdown), null);
         }
 
-        // With start-first, another task of the slot can still run. The new task does not wait for it and does not stop it.
+        // With start-first, another task in the slot may still be running. The new task neither waits for it nor stops it.
         TaskState desired = RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: false, head);
         int restarts = RestartSupervisor.CountRestarts(main);
         return new SlotDecision(info, main, Replace, null) { Event = RestartSupervisor.EndedByItself(main) ? "restart" : "reschedule" };
@@ -133,7 +133,7 @@ internal static class SlotPlanner
             tx.SetDesiredState(main.Id, TaskState.Shutdown);
             ClusterTask? model = OldSpecs.ForRestart(main, service, tx);
 
-            // The failures of one release say nothing about another one.
+            // Don't carry the restart count over to a different release.
             bool hasSameWork = model is not null || SpecForm.HasSameWork(main.Spec, service.Spec?.Task);
             tx.CreateTask(service.Id, key, desired, hasSameWork ? restarts : 0, model: model, replaced: main);
         }
@@ -169,7 +169,7 @@ internal static class SlotPlanner
         }
     }
 
-    // A paused update stops no old task. So a replacement that was still on its way gives way to it.
+    // A paused update must not stop old tasks, so an in-flight replacement is withdrawn instead.
     private static bool MustWithdraw(Service service, ClusterTask replacement, ClusterTask old, IStoreReader head) =>
         UpdateRules.IsPaused(service)
         && Equals(replacement.SpecVersion, service.SpecVersion)
@@ -177,7 +177,6 @@ internal static class SlotPlanner
         && old.ObservedState() == TaskState.Running
         && !NodeDrain.MustLeave(old, head);
 
-    // Finds a task that the slot no longer needs beside its main task.
     private static ClusterTask? FindSurplus(SlotTasks slot, ClusterTask main, ClusterTask? kept)
     {
         foreach (ClusterTask task in slot.Runnable)
@@ -191,7 +190,7 @@ internal static class SlotPlanner
         return null;
     }
 
-    // With start-first, an update keeps the old task until the new task runs. Otherwise it keeps the old task until the new task can start.
+    // An update keeps the old task until the new one is running (start-first) or ready to start (stop-first).
     private static ClusterTask? KeepWhileStarting(Service service, SlotTasks slot, ClusterTask main, bool early, IStoreReader head)
     {
         if (main.ObservedState() == TaskState.Running)

@@ -6,11 +6,11 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The tasks of one slot, oldest first. Tasks with the desired state REMOVE are not included.</summary>
+/// <summary>The tasks in a slot, oldest first, excluding those whose desired state is REMOVE.</summary>
 internal sealed class SlotTasks
 {
-    /// <summary>Sorts the tasks of a slot.</summary>
-    /// <param name="goal">The desired state of a task that must run: RUNNING, or COMPLETE for a batch job.</param>
+    /// <summary>Filters and sorts a slot's tasks.</summary>
+    /// <param name="goal">The desired state for active tasks: RUNNING, or COMPLETE for a batch job.</param>
     public SlotTasks(IEnumerable<ClusterTask> tasks, TaskState goal = TaskState.Running)
     {
         Goal = goal;
@@ -18,7 +18,7 @@ internal sealed class SlotTasks
         All = Array.TrueForAll(all, IsNeeded) ? all : Array.FindAll(all, IsNeeded);
         Array.Sort(All, ByAge);
 
-        // Most slots have one task. Then both lists are the same.
+        // Most slots hold a single task, in which case both lists can share one array.
         Predicate<ClusterTask> isRunnable = IsRunnable;
         if (goal == TaskState.Complete)
         {
@@ -28,21 +28,20 @@ internal sealed class SlotTasks
         Runnable = Array.TrueForAll(All, isRunnable) ? All : Array.FindAll(All, isRunnable);
     }
 
-    /// <summary>The desired state of a task that must run: RUNNING, or COMPLETE for a batch job.</summary>
+    /// <summary>The desired state for active tasks: RUNNING, or COMPLETE for a batch job.</summary>
     public TaskState Goal { get; }
 
-    /// <summary>All tasks of the slot. Do not modify the array.</summary>
+    /// <summary>All tasks in the slot. Do not modify the array.</summary>
     public ClusterTask[] All { get; }
 
-    /// <summary>The tasks that must run now or later. Do not modify the array.</summary>
+    /// <summary>The tasks that should be running or are waiting to start. Do not modify the array.</summary>
     public ClusterTask[] Runnable { get; }
 
     public ClusterTask? Newest => All.Length == 0 ? null : All[^1];
 
-    /// <summary>Compares the age of two tasks by their creation time.</summary>
+    /// <summary>Compares two tasks by creation time.</summary>
     /// <remarks>
-    /// If the times are equal, a task that runs until its replacement is ready is the oldest. Then a task that must stop is older than a task
-    /// that must run. Then the task with the earlier status is older.
+    /// Ties are broken by putting tasks that are being replaced first, then tasks that have been told to stop, then by status timestamp.
     /// </remarks>
     public static int ByAge(ClusterTask a, ClusterTask b)
     {

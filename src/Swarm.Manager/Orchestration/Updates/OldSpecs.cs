@@ -9,16 +9,16 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Selects an older spec for new tasks while the current spec is not proven. Otherwise each crash and each new replica would spread a spec
-/// that waits for its promotion, or that fails. Each method returns a task whose spec to copy, or null for the current spec.
+/// Selects an older spec for new tasks while the current one is unproven, so that restarts and scale-outs don't spread a failing or
+/// unpromoted spec. The selection methods return a task to copy the spec from, or null to use the current spec.
 /// </summary>
 internal static class OldSpecs
 {
-    /// <summary>Gets the model for the replacement of a task.</summary>
+    /// <summary>Gets the task to use as the template for a replacement.</summary>
     public static ClusterTask? ForRestart(ClusterTask task, Service service, IStoreReader head) =>
         HasCanaries(service) && CanCopy(task, service, head) ? task : null;
 
-    /// <summary>Gets the model for the first task of a slot.</summary>
+    /// <summary>Gets the task to use as the template for a new slot.</summary>
     public static ClusterTask? ForNewSlot(Service service, IStoreReader head)
     {
         if (!HasCanaries(service) && !(UpdateRules.IsPaused(service) && service.Spec.HasChosenReplicas()))
@@ -26,7 +26,7 @@ internal static class OldSpecs
             return null;
         }
 
-        // This also works if no old task is left, for example after a restore.
+        // This works even if no old tasks remain, such as after a restore.
         if (Canaries.AreActiveOrFailed(service) && service.PreviousSpec is { } previous)
         {
             Service before = service.WithSpec(previous).WithSpecVersion(service.PreviousSpecVersion);
@@ -43,15 +43,18 @@ internal static class OldSpecs
             );
     }
 
-    /// <summary>Gets whether a task has an older spec with which a new task can still run.</summary>
-    /// <remarks>It needs the same networks and ports, because the service has addresses only for its current spec.</remarks>
+    /// <summary>Determines whether a task has an older spec that a new task could still run with.</summary>
+    /// <remarks>The networks and ports must be unchanged, because addresses are allocated only for the service's current spec.</remarks>
     public static bool CanCopy(ClusterTask task, Service service, IStoreReader head) =>
         TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
         && task.Spec.Networks.Equals(service.Spec.Task.Networks)
         && Equals(task.Endpoint?.Spec ?? new(), service.Spec.Endpoint ?? new())
         && DataVersions.AllExist(head, task.Spec);
 
-    /// <summary>Gets the spec for a copy of a task. A change of the placement replaces no task, so the task can have an outdated one.</summary>
+    /// <summary>
+    /// Gets the spec for a copy of a task. Prefers the service's previous spec, because tasks survive placement-only changes and may carry
+    /// stale placement rules.
+    /// </summary>
     public static TaskSpec GetSpec(ClusterTask model, Service service) =>
         service.PreviousSpec?.Task is { } previous && SpecForm.HasSameWork(model.Spec, previous) ? previous : model.Spec;
 

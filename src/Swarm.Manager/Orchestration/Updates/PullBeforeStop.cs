@@ -10,13 +10,12 @@ using static Swarm.Scheduler.PlacementReason;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Lets the old container of a slot run while the node of the new container pulls its image. Then the old container stops, and the new one
-/// starts. So a slow registry or a missing image does not interrupt the service. A label on the old task stores this, so the next leader
-/// continues.
+/// Keeps a slot's old container running until the new image has been pulled, so that a slow registry or missing image doesn't cause
+/// downtime. The state is stored as a label on the old task and survives a leader change.
 /// </summary>
 internal static class PullBeforeStop
 {
-    // If a new task waits only for these reasons, it does not help to stop the old task.
+    // Pending reasons that stopping the old task would not resolve.
     private static readonly HashSet<string?> _independentReasons =
     [
         PendingReason.NoNodes,
@@ -33,7 +32,7 @@ internal static class PullBeforeStop
     ];
 
     /// <summary>
-    /// Finds the task that can run until its replacement is ready. Null if the slot has none, or if a replacement already failed.
+    /// Returns the task that can keep running until its replacement is ready, or null if there is none or a replacement has already failed.
     /// </summary>
     public static ClusterTask? FindOldTask(Service service, SlotTasks slot)
     {
@@ -48,7 +47,7 @@ internal static class PullBeforeStop
         return Array.FindLast(slot.Runnable, static t => t.ObservedState() == TaskState.Running);
     }
 
-    /// <summary>Gets whether the new task of a slot still needs time before the old task can stop.</summary>
+    /// <summary>Determines whether the new task needs more time before the old one can be stopped.</summary>
     public static bool IsPreparing(ClusterTask task)
     {
         TaskState state = task.ObservedState();
@@ -57,8 +56,7 @@ internal static class PullBeforeStop
     }
 
     /// <summary>
-    /// Gets the time from which a new task waits for the old task to stop: the time of the request, which can be long after the creation of the
-    /// new task.
+    /// Gets the time the old task was told to stop, which starts the stop timeout. This can be long after the new task was created.
     /// </summary>
     public static DateTimeOffset GetStopRequest(SlotTasks slot, DateTimeOffset created, ControllerTime time)
     {

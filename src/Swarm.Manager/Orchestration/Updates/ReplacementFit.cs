@@ -9,17 +9,16 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Checks whether the new task of a slot would get a node after the old task has stopped.</summary>
+/// <summary>Checks whether a slot's replacement task could be scheduled once the old task has stopped.</summary>
 /// <remarks>
-/// The old tasks of a slot use resources on their own nodes. So their nodes are checked first, and the other nodes only if necessary. The
-/// tasks of a node are read before its first check. Then the free resources follow the changes, because an update checks each node many
-/// times. Not thread-safe.
+/// The old tasks' nodes are checked first, since that is where resources will be freed. Because an update checks each node many times, a
+/// node's tasks are loaded on first use and its free resources are then tracked incrementally. Not thread-safe.
 /// </remarks>
 internal sealed class ReplacementFit(PlacementOptions options)
 {
     private const string NewTask = "new";
 
-    // The time to keep the resources after the last check.
+    // How long the cache is kept after the last check.
     private static readonly TimeSpan KeepTime = TimeSpan.FromMinutes(1);
 
     private readonly HashSet<string> _loaded = new(StringComparer.Ordinal);
@@ -31,10 +30,10 @@ internal sealed class ReplacementFit(PlacementOptions options)
     private ClusterTask? _newTask;
     private ServiceSpec? _newTaskSpec;
 
-    // The reason why no node is suitable for a service. Valid until the next change.
+    // Caches why no node is suitable for a service, until the next store change.
     private (Service Service, PlacementFailure Failure)? _rejection;
 
-    /// <summary>Updates the free resources after a change of Head.</summary>
+    /// <summary>Updates the cached free resources after a store change.</summary>
     public void OnChanged(in StoreChange change)
     {
         if (_loaded.Count == 0 && !_hasAll)
@@ -68,8 +67,8 @@ internal sealed class ReplacementFit(PlacementOptions options)
     }
 
     /// <summary>
-    /// Releases the memory if there was no check for some time. Controllers run only after changes, so an idle cluster keeps the memory
-    /// until the next change.
+    /// Clears the cache if it hasn't been used recently. Controllers run only in response to changes, so an idle cluster keeps it until the
+    /// next one.
     /// </summary>
     public void Trim(DateTimeOffset now)
     {
@@ -79,7 +78,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
         }
     }
 
-    /// <summary>Gets the reason why no node is suitable for the new task of a slot. Null if a node is suitable.</summary>
+    /// <summary>Returns the reason a slot's new task can't be scheduled, or null if it can.</summary>
     public PlacementFailure? Check(Service service, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
         _lastCheck = now;
@@ -103,7 +102,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
                 }
             }
 
-            // A task of a global service cannot run on another node.
+            // A global service's task can't run on any other node.
             return key.NodeId.Length > 0 ? failure : CheckAllNodes(service, key, slot, head, now);
         }
         finally
@@ -118,7 +117,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     /// <summary>Checks whether a plugin threw. That says nothing about the new spec, so the update retries instead of failing.</summary>
     public static bool IsPluginError(PlacementFailure failure) => failure.Counts.Any(static c => c.Reason == PlacementReason.PluginFailed);
 
-    // The new tasks of all slots have the same requirements, so one task represents all of them.
+    // Every slot's new task has the same requirements, so one task stands in for them all.
     private ClusterTask GetNewTask(Service service, IStoreReader head, DateTimeOffset now)
     {
         if (_newTask is null || _newTask.ServiceId != service.Id || !ReferenceEquals(_newTaskSpec, service.Spec))
@@ -132,7 +131,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
         return _newTask;
     }
 
-    // A suitable node has the drivers of all networks.
+    // A node is suitable only if it has a driver for each of these networks.
     private static IEnumerable<NetworkAttachment> GetNetworks(Service service, IStoreReader head)
     {
         IEnumerable<Network?> networks = NetworkUsers
@@ -144,7 +143,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
             .Select(static n => new NetworkAttachment { Network = n });
     }
 
-    // After a change of leader, nodes are not READY until they have reported to the new leader. An update must not fail because of that.
+    // After a leader change, nodes aren't READY until they reconnect. That must not fail an update.
     private static Node Expected(Node node) =>
         node.MustBeEmpty() ? node : node.WithStatus((node.Status ?? new NodeStatus()).WithState(NodeStatus.Types.State.Ready));
 

@@ -6,19 +6,18 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>Checks whether tasks match the spec of their service. Thread-safe.</summary>
+/// <summary>Checks whether tasks match their service's spec. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskFreshness
 {
     private static readonly Placement NoPlacement = new();
 
-    /// <summary>Gets whether an update would keep the task.</summary>
+    /// <summary>Determines whether an update would leave a task in place.</summary>
     /// <remarks>
-    /// A task is up to date if it has the current spec, or an older spec that requests the same work. So a service that was only scaled
-    /// keeps its tasks.
+    /// A task is up to date if it has the current spec or an equivalent older one, so scaling a service doesn't replace its tasks.
     /// </remarks>
-    /// <param name="service">The service of the task.</param>
-    /// <param name="node">The node of the task. Null if there is none.</param>
+    /// <param name="service">The task's service.</param>
+    /// <param name="node">The task's node, or null if it has none.</param>
     /// <returns>True if the task matches the spec.</returns>
     public static bool IsUpToDate(ClusterTask task, Service service, Node? node)
     {
@@ -28,9 +27,8 @@ public static class TaskFreshness
     }
 
     /// <summary>
-    /// Whether a task must be replaced to match its service. A task is not replaced if the spec versions are equal, or if the task spec and
-    /// the endpoint spec are equal. A missing value is equal to its default. It is also not replaced if only the placement changed and its node
-    /// is still suitable.
+    /// Determines whether a task must be replaced to match its service. The task is kept if the spec versions match, if its task and
+    /// endpoint specs are unchanged (treating unset values as defaults), or if only the placement changed and its node still qualifies.
     /// </summary>
     internal static bool IsDirty(ClusterTask task, Service service, Node? node)
     {

@@ -3,7 +3,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The progress of a service update. Its size is limited by the number of slots.</summary>
+/// <summary>Tracks the progress of a service update. Memory use is bounded by the number of slots.</summary>
 internal sealed class UpdateProgress
 {
     private readonly SortedSet<SlotKey> _dirty = [];
@@ -13,35 +13,33 @@ internal sealed class UpdateProgress
     /// <summary>The slots whose task does not match the spec, in order.</summary>
     public IReadOnlyCollection<SlotKey> Dirty => _dirty;
 
-    /// <summary>The number of slots that the update has processed or must process.</summary>
+    /// <summary>The total number of slots in the update, both processed and pending.</summary>
     public int SlotCount => _dirty.Count + _updated.Count - _dirtyAndUpdated;
 
-    /// <summary>The slots that count for the parallelism limit.</summary>
+    /// <summary>The slots that count toward the parallelism limit.</summary>
     public HashSet<SlotKey> InFlight { get; } = [];
 
-    /// <summary>Until the promotion: the slots with the new spec, and since when their task runs. Null if it does not run.</summary>
+    /// <summary>The unpromoted canary slots, each mapped to the time its task started running, or null if it isn't running.</summary>
     public Dictionary<SlotKey, DateTimeOffset?> Canaries { get; } = [];
 
     /// <summary>The slots whose new task failed, with the reason.</summary>
     public SortedDictionary<SlotKey, UpdateFailure> Failed { get; } = [];
 
-    /// <summary>The slots that keep their old task, because no node is suitable for the new task. The value is the time to check again.</summary>
+    /// <summary>The slots that keep their old task because the new one can't be scheduled, each mapped to its next check time.</summary>
     public Dictionary<SlotKey, DateTimeOffset> WithoutNode { get; } = [];
 
     /// <summary>
-    /// The time until which all slots in <see cref="Dirty"/> wait for a node. Null if a slot can be updated now, or if this is not known.
+    /// The next check time when every slot in <see cref="Dirty"/> is waiting for a node, or null if a slot might be updatable now.
     /// </summary>
     public DateTimeOffset? AllWaitUntil { get; set; }
 
-    /// <summary>
-    /// The tasks of this update that were observed. The value is null until the task runs, then the time when it started to run.
-    /// </summary>
+    /// <summary>The tasks seen during this update, each mapped to the time it started running, or null if it hasn't yet.</summary>
     public Dictionary<string, DateTimeOffset?> StartTimes { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The time when the last slot started to run.</summary>
+    /// <summary>The most recent time an updated slot started running.</summary>
     public DateTimeOffset? LastStart { get; set; }
 
-    /// <summary>Records whether the task of a slot matches the spec.</summary>
+    /// <summary>Records whether a slot's task is outdated.</summary>
     public void SetDirty(SlotKey key, bool dirty)
     {
         if (!(dirty ? _dirty.Add(key) : _dirty.Remove(key)))
@@ -69,9 +67,9 @@ internal sealed class UpdateProgress
     }
 }
 
-/// <summary>The reason why the update of a slot has failed.</summary>
-/// <param name="Text">The reason for people.</param>
-/// <param name="TaskId">The new task that has failed. Null if the update could not create one.</param>
+/// <summary>Describes why a slot failed to update.</summary>
+/// <param name="Text">A human-readable reason.</param>
+/// <param name="TaskId">The ID of the failed task, or null if no task could be created.</param>
 internal sealed record UpdateFailure(string Text, string? TaskId = null)
 {
     public string CreateMessage(string state, string more = "") =>

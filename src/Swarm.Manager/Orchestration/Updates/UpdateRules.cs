@@ -6,14 +6,16 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The rules for the update or the rollback of a service.</summary>
+/// <summary>The effective settings for a service update or rollback.</summary>
 /// <param name="Parallelism">The number of slots to update at the same time.</param>
 /// <param name="Delay">The delay after each slot.</param>
-/// <param name="Monitor">How long a new task is monitored for failures after it started to run.</param>
-/// <param name="OnFailure">The action if too many slots fail.</param>
-/// <param name="MaxFailureRatio">The tolerated ratio of failed slots to all slots of the update.</param>
+/// <param name="Monitor">How long to monitor a new task for failure after it starts running.</param>
+/// <param name="OnFailure">The action to take if too many slots fail.</param>
+/// <param name="MaxFailureRatio">The fraction of the update's slots that may fail.</param>
 /// <param name="StartFirst">Whether new tasks start before the old tasks stop.</param>
-/// <param name="CanaryCount">The number of slots to update before the promotion. 0 after the promotion, and without canaries.</param>
+/// <param name="CanaryCount">
+/// The number of slots to update before promotion, or 0 if there are no canaries or they have been promoted.
+/// </param>
 internal readonly record struct UpdateRules(
     ulong Parallelism,
     TimeSpan Delay,
@@ -24,7 +26,7 @@ internal readonly record struct UpdateRules(
     int CanaryCount
 )
 {
-    /// <summary>Gets the current rules of a service. By default, one slot is updated at a time.</summary>
+    /// <summary>Gets a service's effective update settings. By default, slots are updated one at a time.</summary>
     public static UpdateRules Of(Service service)
     {
         UpdateConfig? config = IsRollback(service) ? service.Spec?.Rollback : service.Spec?.Update;
@@ -40,15 +42,15 @@ internal readonly record struct UpdateRules(
         );
     }
 
-    /// <summary>Whether the service is returning to its previous spec.</summary>
+    /// <summary>Determines whether the service is rolling back to its previous spec.</summary>
     public static bool IsRollback(Service service) =>
         service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.RollbackStarted or UpdateStatus.Types.UpdateState.RollbackPaused;
 
-    /// <summary>Whether the update is replacing tasks.</summary>
+    /// <summary>Determines whether an update or rollback is in progress.</summary>
     public static bool IsActive(Service service) =>
         service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted;
 
-    /// <summary>Whether the update is paused. It then waits for an operator.</summary>
+    /// <summary>Determines whether the update is paused, awaiting an operator.</summary>
     public static bool IsPaused(Service service) =>
         service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
 

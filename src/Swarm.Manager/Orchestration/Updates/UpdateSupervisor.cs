@@ -10,31 +10,31 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Manager;
 
-/// <summary>Updates the slots of a service to its spec, some at a time. Decides what happens if new tasks fail.</summary>
+/// <summary>Drives a service's rolling update and handles failures of the new tasks.</summary>
 /// <remarks>
-/// The progress follows from the tasks and the update status. Only the time when a task was first observed as running is kept in memory.
+/// Progress is derived from the tasks and the update status. The only in-memory state is the time each task was first seen running.
 /// </remarks>
-/// <param name="options">The timeouts.</param>
-/// <param name="fit">Checks whether new tasks would get a node.</param>
-/// <param name="readSlot">Reads the tasks of a slot of a service.</param>
+/// <param name="options">The orchestration options, which supply the timeouts.</param>
+/// <param name="fit">Checks whether new tasks could be scheduled.</param>
+/// <param name="readSlot">Reads the tasks in a service's slot.</param>
 internal sealed class UpdateSupervisor(
     OrchestrationOptions options,
     ReplacementFit fit,
     Func<IStoreReader, string, SlotKey, SlotTasks> readSlot
 )
 {
-    // How often an update that tolerates failures checks again whether a node is suitable for a slot.
+    // How often an update that tolerates failures retries an unschedulable slot.
     private static readonly TimeSpan NoNodeRetryInterval = TimeSpan.FromMinutes(1);
 
-    // The same for a service whose code is part of the applications. A new program starts on one node after the other.
+    // The retry interval for in-process services, whose new application version rolls out node by node.
     private static readonly TimeSpan NoApplicationRetryInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Records the state of a slot after it was checked.</summary>
-    /// <param name="slot">The tasks of the slot.</param>
-    /// <param name="main">The main task. Null if there is none, or if an update must not replace it.</param>
+    /// <summary>Records a slot's update progress after it has been reconciled.</summary>
+    /// <param name="slot">The tasks in the slot.</param>
+    /// <param name="main">The main task, or null if there is none or it must not be updated.</param>
     /// <param name="head">The current state.</param>
     /// <param name="time">The current time.</param>
-    /// <returns>The time to check the slot again. Null means after the next change.</returns>
+    /// <returns>When to recheck the slot, or null to wait for the next change.</returns>
     public DateTimeOffset? CheckSlot(
         ServiceEntry entry,
         SlotKey key,
@@ -58,7 +58,7 @@ internal sealed class UpdateSupervisor(
         return UpdateRules.IsActive(entry.Service) ? CheckNewTasks(entry, key, slot, time) : null;
     }
 
-    /// <summary>Decides the next step of an update. All marked slots of the service must be checked before.</summary>
+    /// <summary>Plans the next step of an update. All of the service's queued slots must have been checked first.</summary>
     public Step Next(ServiceEntry entry, IStoreReader head, DateTimeOffset now)
     {
         Service service = entry.Service;
@@ -93,13 +93,13 @@ internal sealed class UpdateSupervisor(
         return progress.InFlight.Count > 0 ? default : Complete(service, progress, rules, now);
     }
 
-    // Separate methods. Otherwise each call of the others would allocate memory for the lambdas, even without a write.
+    // Kept separate so that callers allocate the closures only when there is a write.
     private static Step Write(Service service, State state, string message) => new(tx => SetStatus(tx, service.Id, state, message));
 
     private Step Fail(Service service, UpdateRules rules, UpdateFailure failure) =>
         new(tx => HandleFailure(tx, service.Id, rules, failure));
 
-    // All canaries exist. A canary that restarts or moves starts the times again.
+    // Called once all canaries exist. The monitoring and promotion timers reset if a canary restarts or moves.
     private static Step WatchCanaries(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
     {
         DateTimeOffset? since = progress.Canaries.ContainsValue(null) ? null : progress.Canaries.Values.Max();
@@ -133,12 +133,12 @@ internal sealed class UpdateSupervisor(
             return Write(service, State.Completed, "update completed");
         }
 
-        // After an automatic rollback there is no previous spec. Then keep the message, because it contains the reason for the rollback.
+        // An automatic rollback leaves no previous spec. Keep its message, which explains why it happened.
         string message = service.PreviousSpec is null ? service.UpdateStatus.Message : "rollback completed";
         return Write(service, State.RollbackCompleted, message);
     }
 
-    // Replaces the first slot whose new task can get a node. The other slots keep their running tasks.
+    // Updates the first slot whose new task can be scheduled. Skipped slots keep their running tasks.
     private Step ReplaceNext(ServiceEntry entry, UpdateRules rules, IStoreReader head, DateTimeOffset now)
     {
         Service service = entry.Service;
@@ -183,7 +183,7 @@ internal sealed class UpdateSupervisor(
         return new Step(Write: null, due);
     }
 
-    // The manager that updates the service can start before any node has reported the new version of the program, even its own node.
+    // The update may begin before any node, even this manager's, has reported the new application version.
     private static bool WaitsForApplication(Service service, PlacementFailure failure) =>
         service.Spec?.Task?.Placement is { } placement
         && placement.Constraints.Any(static c => c.StartsWith(ApplicationLabels.ConstraintPrefix, StringComparison.Ordinal))
@@ -209,7 +209,7 @@ internal sealed class UpdateSupervisor(
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: true, head);
 
-        // Set this before the write. If the write is not accepted, the slot stays dirty and is updated later.
+        // Safe to set before the write: if it is rejected, the slot stays dirty and is updated later.
         progress.SetUpdated(key);
         return tx =>
         {
@@ -228,7 +228,7 @@ internal sealed class UpdateSupervisor(
                 }
             }
 
-            // A task that ran must not wait for other services: the update would interrupt the service.
+            // A running task's replacement must not wait for dependencies, or the update would cause downtime.
             tx.CreateTask(service.Id, key, desired, canWait: !runs);
         };
     }
@@ -239,7 +239,7 @@ internal sealed class UpdateSupervisor(
         DateTimeOffset began = entry.Service.UpdateStatus.StartedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
         List<ClusterTask> fresh = FindNewTasks(slot, entry.Service.SpecVersion, began, time);
 
-        // A slot that was only just added needs no update. After a change of leader, old tasks in a slot show that it was updated.
+        // A newly added slot isn't part of the update. After a leader change, an updated slot is recognized by its old tasks.
         bool isAdded = !progress.IsUpdated(key) && fresh.Count == slot.All.Length;
         if (fresh.Count == 0 || (isAdded && !entry.Service.TestsAllNewTasks()))
         {
@@ -253,7 +253,7 @@ internal sealed class UpdateSupervisor(
         {
             if (FailedEarly(progress, task, rules))
             {
-                // A service that scales automatically can lose the task and its error at any time.
+                // Copy the error into the message, because autoscaling can remove the task at any time.
                 bool keepsError = entry.Service.Spec.HasChosenReplicas() && task.Status.Err.Length > 0;
                 string error = keepsError ? ": " + ForeignText.Clean(task.Status.Err) : "";
                 progress.Failed.TryAdd(key, new UpdateFailure($"{SwarmKitTexts.TaskFailure}{task.Id}{error}", task.Id));
@@ -325,25 +325,25 @@ internal sealed class UpdateSupervisor(
             return false;
         }
 
-        // A machine that returns after a loss of power reports all its tasks as failed.
+        // A machine that comes back from a power failure reports all of its tasks as failed.
         if (!RestartSupervisor.EndedByItself(task) || CompletedAsExpected(task) || NodeReturn.WasLost(task))
         {
             return false;
         }
 
-        // A canary is monitored until its promotion.
+        // Canaries are monitored until they are promoted.
         if (rules.CanaryCount > 0)
         {
             return true;
         }
 
-        // Not observed before: the task ended before this manager became the leader. So only its creation time is known.
+        // A task with no recorded start exited before this manager became leader, so fall back to its creation time.
         return progress.StartTimes.TryGetValue(task.Id, out DateTimeOffset? since)
             ? since is null || task.StatusAt() - since <= rules.Monitor
             : task.StatusAt() - task.CreatedAt() <= rules.Monitor;
     }
 
-    /// <summary>Whether the work of a task has ended without an error, and the restart policy does not start it again.</summary>
+    /// <summary>Determines whether a task completed successfully and its restart policy won't rerun it.</summary>
     public static bool CompletedAsExpected(ClusterTask task) =>
         task.ObservedState() == TaskState.Complete && task.Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any };
 
@@ -403,8 +403,8 @@ internal sealed class UpdateSupervisor(
 
     private static Node? NodeOf(ClusterTask task, IStoreReader head) => task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
 
-    /// <summary>The next step of an update. The default value means that the update waits for a change.</summary>
-    /// <param name="Write">The transaction to run. Null if there is nothing to write now.</param>
-    /// <param name="Due">The time to decide again, even if nothing changed. Null means never.</param>
+    /// <summary>The next step of an update. The default value means there is nothing to do until something changes.</summary>
+    /// <param name="Write">The transaction to run, or null if there is nothing to write yet.</param>
+    /// <param name="Due">When to reevaluate even if nothing has changed, or null if no timer is needed.</param>
     public readonly record struct Step(Action<IStoreTransaction>? Write, DateTimeOffset? Due = null);
 }

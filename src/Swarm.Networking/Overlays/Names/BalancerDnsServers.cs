@@ -7,20 +7,21 @@ using Swarm.Networking.Internal;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Runs a DNS server at the balancer's addresses of each network with tasks that another program connects. The address of the client shows
-/// which task sent a query, and so which names it can resolve. Other clients in the network resolve the names of this network. Not
-/// thread-safe.
+/// Runs DNS servers on the load balancer addresses of networks that have externally managed endpoints. A query's source address identifies
+/// the task, and therefore the names it can resolve. Other clients see only that network's names. Not thread-safe.
 /// </summary>
 internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks names) : IAsyncDisposable
 {
     private const int DnsPort = 53;
 
-    // The largest response that is never split into fragments (DNS Flag Day 2020).
+    // The largest response size that avoids fragmentation (DNS Flag Day 2020).
     private const int MaxUdpBytes = 1232;
     private readonly Dictionary<(string Namespace, IPAddress Address), (NetworkNamespace Namespace, DnsServer Server)> _servers = [];
     private readonly List<Task> _stopping = [];
 
-    /// <summary>Starts and updates the servers, and stops all others. Call this after the addresses exist.</summary>
+    /// <summary>
+    /// Starts, updates and stops servers to match the desired state. The load balancer addresses must already be assigned.
+    /// </summary>
     public void Update(HostNetworks desired, Func<string, NetworkNamespace> open, ICollection<Exception> failures)
     {
         OverlayNetwork[] networks = [.. desired.Networks.Where(static n => n.Endpoints.Any(static e => e.IsExternal))];
@@ -62,7 +63,7 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
                 {
                     DnsServer server = GetOrStart(OverlayPlan.SandboxOf(desired.Owner, network), address, open);
 
-                    // An unknown client could be an internal task that uses its address in another network.
+                    // An unknown client could be an internal task sending from its address on another network.
                     DnsNetwork[] known = network.HasNames ? [names.GetNames(network)] : [];
                     server.Zone = new DnsZone(known) { IsClosed = network.Endpoints.Any(static e => e.IsInternal) };
                     server.ClientZones = zones;
@@ -100,7 +101,7 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
                 return known.Server;
             }
 
-            // Another program deleted the namespace, and it was created again.
+            // The namespace was deleted externally and has been recreated.
             Stop((sandbox, address));
         }
 

@@ -5,14 +5,14 @@ using Swarm.Networking.Dns;
 
 namespace Swarm.Networking.Overlays;
 
-/// <summary>Creates the DNS names of networks. An unchanged network keeps its names. Thread-safe.</summary>
+/// <summary>Builds each network's DNS names and caches them until the network changes. This type is thread-safe.</summary>
 internal sealed class DnsNetworks
 {
-    // The names by group. "" contains all names of the network.
+    // Keyed by service group. The empty key holds all of the network's names.
     private readonly ConditionalWeakTable<OverlayNetwork, ConcurrentDictionary<string, DnsNetwork>> _networks = [];
 
-    /// <summary>Gets the names of a network.</summary>
-    /// <param name="group">Returns only the services of this group. Default: all services and tasks.</param>
+    /// <summary>Gets the DNS names on a network.</summary>
+    /// <param name="group">The service group to filter by, or an empty string for all services and tasks.</param>
     public DnsNetwork GetNames(OverlayNetwork network, string group = "") =>
         _networks
             .GetOrCreateValue(network)
@@ -26,11 +26,11 @@ internal sealed class DnsNetworks
             );
 
     /// <summary>
-    /// Gets the names for each task on this host. A task knows the names of all its networks, in the order of the desired state. The services
-    /// of its own group come first.
+    /// Gets the names that each local task can resolve. Services in the task's group come first, followed by its networks in desired-state
+    /// order.
     /// </summary>
     /// <param name="desired">The desired state.</param>
-    /// <param name="key">Gets the value that is the same for all endpoints of a task. Returns "" to leave out a task.</param>
+    /// <param name="key">Returns a key identifying the endpoint's task, or an empty string to skip the endpoint.</param>
     public Dictionary<string, DnsNetwork[]> GetNamesOfTasks(HostNetworks desired, Func<OverlayEndpoint, string> key) =>
         (
             from network in desired.Networks

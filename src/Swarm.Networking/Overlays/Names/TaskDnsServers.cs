@@ -10,24 +10,25 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Runs a DNS server at 127.0.0.11 in the namespace of each task on this host. The servers use free ports. Rules redirect queries from port
-/// 53, so the task itself can still use port 53. Not thread-safe.
+/// Runs a DNS server at 127.0.0.11 in each local task's namespace. The servers listen on ephemeral ports and NAT rules redirect queries to
+/// them, leaving port 53 free for the task. Not thread-safe.
 /// </summary>
 internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names) : IAsyncDisposable
 {
     private const ushort DnsPort = 53;
     private static readonly IPAddress Address = IPAddress.Parse("127.0.0.11");
 
-    // Queries to the DNS server of another program come from this address, so the rules do not redirect them again. Tasks use 127.0.0.1.
+    // The source address for queries forwarded to an external DNS server, so that they aren't redirected back to us. Task queries come from
+    // 127.0.0.1.
     private static readonly IPAddress ForwardingAddress = IPAddress.Parse("127.0.0.12");
     private readonly Dictionary<string, TaskServer> _servers = new(StringComparer.Ordinal);
     private readonly List<Task> _stopping = [];
     private IReadOnlyList<IPEndPoint> _upstreams = [];
 
-    /// <summary>The namespaces with a DNS server of another program.</summary>
+    /// <summary>The namespaces that also have an external DNS server, such as a container engine's.</summary>
     public IEnumerable<string> Shared => _servers.Where(static s => s.Value.IsShared).Select(static s => s.Key);
 
-    /// <summary>Starts and updates the servers for the tasks in the desired state, and stops all others.</summary>
+    /// <summary>Starts, updates and stops servers to match the tasks in the desired state.</summary>
     public void Update(HostNetworks desired, Func<string, NetworkNamespace> open, ICollection<Exception> failures)
     {
         _upstreams = desired.DnsServers ?? options.Upstreams;
@@ -60,7 +61,7 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         }
     }
 
-    /// <summary>Gets the rules that redirect queries to the server of a task.</summary>
+    /// <summary>Gets the rules that redirect a task's queries to its server.</summary>
     public IEnumerable<KernelEntry> RulesFor(string task)
     {
         if (!_servers.TryGetValue(task, out TaskServer? found))
@@ -68,8 +69,8 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
             yield break;
         }
 
-        // If the host replaces its /etc/resolv.conf, the kernel removes the mount that hides this file from the task. The task then uses
-        // the servers of the host. So queries to these servers are also redirected.
+        // Redirect queries for the upstream servers too. If the host's /etc/resolv.conf is replaced, the kernel drops the mount that hides
+        // it from the task, which then starts using the host's servers.
         IPAddress[] servers = [Address];
         if (!found.IsShared)
         {
@@ -150,7 +151,7 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         {
             (Socket udp, Socket tcp) = ns.Run(static () =>
             {
-                // The address 127.0.0.11 works only if the loopback link is enabled.
+                // 127.0.0.11 is usable only once loopback is up.
                 using var links = new LinkClient();
                 links.Apply(static b => b.SetLink(1, new LinkSettings { IsUp = true }));
                 return DnsServer.Listen(new IPEndPoint(Address, 0));
@@ -190,7 +191,7 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
 
     private sealed record TaskServer(NetworkNamespace Namespace, DnsServer Server, bool IsShared) : IAsyncDisposable
     {
-        // Queries in progress can still need a socket in the namespace.
+        // Stop the server first, because in-flight queries may still open sockets in the namespace.
         public async ValueTask DisposeAsync()
         {
             await Server.DisposeAsync();

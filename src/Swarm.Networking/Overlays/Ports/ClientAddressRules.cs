@@ -10,14 +10,14 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Computes the rules with which published ports keep the addresses of clients. The balancer that a client calls does not translate the
-/// source. The host of the task stores this balancer as the mark of the connection, and sends the replies there. Needs nftables. Does no I/O.
+/// Computes the rules that preserve client addresses on published ports. The ingress load balancer skips SNAT, and the task's host records
+/// that balancer in the connection mark so that it can send replies back through it. Requires nftables. Performs no I/O.
 /// </summary>
 internal static class ClientAddressRules
 {
-    /// <summary>Limits a rule that translates sources to the connections that still need it.</summary>
+    /// <summary>Narrows an SNAT rule to the connections that still need it.</summary>
     /// <remarks>
-    /// These are separate rules. While nftables replaces rules, a packet can miss a set. Its connection would then never get a reply.
+    /// Uses separate rules because a set lookup can miss while nftables is swapping rules, and that connection would never get a reply.
     /// </remarks>
     public static IEnumerable<PacketRule> Limit(PacketRule translate, OverlayNetwork network, IPAddress balancer, HostPlan host)
     {
@@ -26,7 +26,8 @@ internal static class ClientAddressRules
             return [translate];
         }
 
-        // Connections of the host and of its tasks come from the link to the host. Its addresses are the same on all hosts.
+        // Connections from the host and its tasks still need SNAT, because they come from uplink addresses, which are the same on every
+        // host.
         AddressFamily family = balancer.AddressFamily;
         IPNetwork[] own = [network.SubnetOf(balancer), host.GetUplinkAddresses(network, family == AddressFamily.InterNetworkV6).Range];
         return
@@ -38,7 +39,7 @@ internal static class ClientAddressRules
         ];
     }
 
-    /// <summary>Gets the rules that store the balancer of a connection from another host, and mark its replies.</summary>
+    /// <summary>Gets the rules that record which remote load balancer a connection came through and mark its replies.</summary>
     public static IEnumerable<PacketRule> MarkReplies(OverlayNetwork network, IPAddress balancer, bool hasIpvs)
     {
         if (network.KeptAddresses is null)
@@ -51,8 +52,8 @@ internal static class ClientAddressRules
         PacketRule FromClient(PacketHook hook, string statement) =>
             new(hook, new PacketAction.Statement($"{ip} saddr != {subnet} {statement}")) { In = OverlayPlan.Bridge, Destination = subnet };
 
-        // A client can use one port for connections to two hosts. With a zone for each balancer, the kernel changes the port of the second
-        // connection. The last four bytes of the sender's link address identify the balancer (OverlayPlan.LinkAddressOf).
+        // A client may connect to two hosts from the same port. Giving each balancer a conntrack zone makes the kernel remap the second
+        // connection's port. The last four bytes of the source MAC identify the balancer (see OverlayPlan.LinkAddressOf).
         yield return FromClient(PacketHook.BeforeTracking, "ct original zone set @ll,80,16");
         yield return FromClient(PacketHook.MarkArriving, "ct mark set @ll,64,32");
         yield return new PacketRule(PacketHook.MarkArriving, new PacketAction.Statement("ct mark != 0 meta mark set ct mark"))
@@ -62,8 +63,8 @@ internal static class ClientAddressRules
         };
         if (hasIpvs)
         {
-            // IPVS knows no zones. It would take such a reply for a part of its own connection with the same client port, also two minutes
-            // after its end. So the reply has another source while it passes IPVS.
+            // IPVS ignores conntrack zones and would match the reply to its own connection with the same client port, up to two minutes
+            // after that one closed. Temporarily rewrite the source to get the reply past IPVS.
             PacketRule SetSource(PacketHook hook, string source) =>
                 new(hook, new PacketAction.Statement($"ct mark != 0 {ip} saddr set {source}")) { Out = OverlayPlan.UplinkOf(network) };
             yield return SetSource(PacketHook.Forward, $"{balancer}");
@@ -71,7 +72,7 @@ internal static class ClientAddressRules
         }
     }
 
-    /// <summary>Gets the entries that lead packets of clients through the packet filter of this host, and their replies into the tunnel.</summary>
+    /// <summary>Gets the entries that steer client packets through this host's firewall and send replies back into the tunnel.</summary>
     public static IEnumerable<KernelEntry> RedirectFrames(OverlayNetwork network)
     {
         if (network is not { KeptAddresses: { } kept, HasTunnel: true, IsLinkedToHost: true })
@@ -79,7 +80,7 @@ internal static class ClientAddressRules
             yield break;
         }
 
-        // A strict check of the source would drop packets of clients, because the route to them uses the link to the host.
+        // Strict reverse path filtering would drop client packets, because the return route goes through the uplink.
         yield return new SettingEntry($"net/ipv4/conf/{OverlayPlan.Bridge}/rp_filter", "2");
         string own = Format(OverlayPlan.LinkAddressOf(network.BalancerAddresses));
         IEnumerable<string> arriving = network.Subnets.Select(s =>
@@ -88,7 +89,7 @@ internal static class ClientAddressRules
                 : $"ip daddr {s} ip saddr != {s} ether daddr set {own}"
         );
 
-        // The mark has the bytes in the order of this machine. It must not select a route for the packets of the tunnel.
+        // The mark is in host byte order. Clear it afterward so that it doesn't affect how the tunnel packets are routed.
         string map = string.Join(", ", kept.Balancers.Select(static b => $"{BitConverter.ToUInt32(b.GetAddressBytes(), 2)} : {Format(b)}"));
         string leaving = $"ether daddr set meta mark map {{ {map} }} ether saddr set {own} meta mark set 0 fwd to \"{OverlayPlan.Bridge}\"";
         string tunnel = OverlayPlan.TunnelOf(network),
@@ -102,8 +103,8 @@ internal static class ClientAddressRules
         );
     }
 
-    /// <summary>Tries the rules in an empty namespace.</summary>
-    /// <returns>Whether the kernel and the tool <c>nft</c> accept them.</returns>
+    /// <summary>Probes for support by applying the rules in a scratch namespace.</summary>
+    /// <returns>Whether the kernel and <c>nft</c> accept the rules.</returns>
     public static bool AreSupported(bool hasIpvs)
     {
         IPAddress balancer = IPAddress.Parse("192.0.2.1");

@@ -5,18 +5,18 @@ using System.Net.NetworkInformation;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>The settings of a network whose published ports keep the addresses of clients. Compares its lists by their content.</summary>
-/// <param name="Balancers">The link addresses of the balancers on the other hosts. Replies to clients return to them.</param>
+/// <summary>Settings for preserving client addresses on a network's published ports. Equality compares the lists by content.</summary>
+/// <param name="Balancers">The MAC addresses of the remote load balancers through which replies return to clients.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record KeptAddresses(IReadOnlyList<PhysicalAddress> Balancers)
 {
     /// <summary>
-    /// The tasks that must see the address of the balancer: their host does not return replies to other balancers, or their default route does
-    /// not use this network.
+    /// Gets the tasks that still require SNAT, because their host cannot return replies to remote load balancers or their default route
+    /// uses another network.
     /// </summary>
     public IReadOnlyList<IPAddress> ExceptTasks { get; init; } = [];
 
-    /// <summary>The ranges of clients whose addresses are translated, because tasks have other routes to them.</summary>
+    /// <summary>Gets the client ranges that still require SNAT, because tasks would reply to them over a different route.</summary>
     public IReadOnlyList<IPNetwork> ExceptClients { get; init; } = [];
 
     /// <inheritdoc/>

@@ -7,9 +7,9 @@ using Swarm.Networking.Ipvs;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Reserves the published ports of the host. So other programs cannot use them, and conflicts with other programs are reported. The sockets
-/// transport nothing: see <see cref="PublishedPortForwarding"/>. The listeners for TCP use only IPv4. If a network has no IPv6, an IPv6
-/// connection is refused, and the client tries IPv4 next. Not thread-safe.
+/// Binds the host's published ports to keep other processes from using them and to detect conflicts. The sockets carry no traffic; see
+/// <see cref="PublishedPortForwarding"/>. Wildcard TCP listeners are IPv4-only, so on a network without IPv6, clients are refused and fall
+/// back to IPv4. Not thread-safe.
 /// </summary>
 internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 
     private readonly Dictionary<PublishedPort, Socket> _reserved = new(SameSocket);
 
-    /// <summary>The ports that the last call of <see cref="Reserve"/> could not reserve. Any thread can read this property.</summary>
+    /// <summary>The ports that the last <see cref="Reserve"/> call failed to reserve. Safe to read from any thread.</summary>
     public IReadOnlyList<UnpublishedPort> Unpublished { get; private set; } = [];
 
     /// <summary>Reserves the ports in the desired state, and releases all others.</summary>
@@ -33,7 +33,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         HashSet<PublishedPort> needed = desired.Networks.SelectMany(static n => n.Ports).ToHashSet(SameSocket);
         var unpublished = new List<UnpublishedPort>();
 
-        // The tunnels need their port. Without it, the tasks of this host would lose their connections to all other hosts.
+        // Publishing the tunnel port would cut this host's tasks off from all other hosts.
         if (needed.RemoveWhere(p => p.Protocol == IpvsProtocol.Udp && p.Port == desired.TunnelPort) > 0)
         {
             unpublished.Add(
@@ -79,7 +79,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         }
     }
 
-    /// <summary>Resets all connections, so that clients do not wait for a response. Continues until the port is released.</summary>
+    /// <summary>Accepts and resets connections until the port is released, so that clients don't hang.</summary>
     internal static async Task ResetConnectionsAsync(Func<Task<Socket>> accept)
     {
         while (true)
@@ -95,13 +95,13 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
             }
             catch (SocketException)
             {
-                // For example, this process has too many open files. The listener still works.
+                // The listener is still usable after errors such as "too many open files".
                 await Task.Delay(AcceptRetryDelay, TimeProvider.System);
             }
         }
     }
 
-    // Returns null if the port works.
+    // Returns null if the port can be published.
     private UnpublishedPort? Open(PublishedPort port, ICollection<Exception> failures)
     {
         try
@@ -119,10 +119,10 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         {
             return e.SocketErrorCode switch
             {
-                // This host does not support the protocol, so other programs cannot use the port either.
+                // The host doesn't support this protocol, so no other process can take the port either.
                 SocketError.ProtocolNotSupported or SocketError.SocketNotSupported => null,
 
-                // This host does not have the address now. The next call tries again.
+                // The address isn't currently assigned to this host. Retry on the next call.
                 SocketError.AddressNotAvailable when port.HostAddress is not null => new UnpublishedPort(port.Protocol, port.Port, ""),
                 SocketError.AddressAlreadyInUse when port is { Protocol: IpvsProtocol.Tcp, Port: 80 or 443 } => Fail(
                     port.Protocol,
@@ -162,8 +162,8 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 
     private static Socket Bind(IpvsProtocol protocol, ushort port, IPAddress? address)
     {
-        // Several programs can bind the same TCP port until one of them listens. A listener on all IPv4 addresses prevents others from
-        // listening on all IPv4 or IPv6 addresses.
+        // Binding alone doesn't reserve a TCP port, so listen as well. An IPv4 wildcard listener blocks other IPv4 and dual-stack wildcard
+        // listeners.
         Socket socket = protocol switch
         {
             IpvsProtocol.Udp => new Socket(address?.AddressFamily ?? Family, SocketType.Dgram, ProtocolType.Udp),

@@ -5,28 +5,31 @@ using Swarm.Networking.Ipvs;
 
 namespace Swarm.Networking.Overlays;
 
-/// <summary>A port of the host that leads to a service. The tasks of the service can run on any host.</summary>
+/// <summary>A host port that forwards to a service, whose tasks can run on any host.</summary>
 /// <param name="Protocol">TCP, UDP or SCTP.</param>
-/// <param name="Port">The port on all addresses of the host, or on <see cref="HostAddress"/>.</param>
+/// <param name="Port">The port to publish on all host addresses, or only on <see cref="HostAddress"/> if set.</param>
 /// <param name="Service">The name of the service.</param>
-/// <param name="TargetPort">The port of the tasks.</param>
+/// <param name="TargetPort">The port that the tasks listen on.</param>
 public sealed record PublishedPort(IpvsProtocol Protocol, ushort Port, string Service, ushort TargetPort)
 {
     /// <summary>
-    /// Whether only tasks on this host get connections. These tasks see the client's address, and must send their replies through this
-    /// network: set <see cref="OverlayEndpoint.IsDefaultRoute"/>. Default: false, which means that tasks on all hosts get connections and
-    /// see the balancer's address.
+    /// Gets whether connections go only to tasks on this host. These tasks see the client's address and must reply through this network, so
+    /// set <see cref="OverlayEndpoint.IsDefaultRoute"/>. By default, connections go to tasks on any host, which see the load balancer's
+    /// address.
     /// </summary>
     public bool IsLocal { get; init; }
 
     /// <summary>
-    /// The address of the host on which the port is published. Default: null, which means all addresses. If the host does not have this
-    /// address, the port is not published until the host gets it.
+    /// Gets the host address to publish on, or null (the default) for all addresses. Publishing is deferred until the address is assigned
+    /// to the host.
     /// </summary>
     public IPAddress? HostAddress { get; init; }
 
-    /// <summary>Whether tasks always see the balancer's address, also with <see cref="IsLocal"/> or <see cref="OverlayNetwork.KeptAddresses"/>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>
+    /// Gets whether tasks always see the load balancer's address, even with <see cref="IsLocal"/> or
+    /// <see cref="OverlayNetwork.KeptAddresses"/>.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsTranslated { get; init; }
 }

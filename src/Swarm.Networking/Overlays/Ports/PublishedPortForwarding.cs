@@ -8,18 +8,18 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Computes how the kernel forwards connections from published ports to tasks. This takes two steps. The host sends a connection into the
-/// namespace of the network, with the same port. There, IPVS or the packet filter selects a task. Does no I/O.
+/// Computes the entries that forward published ports to tasks in two steps. First, the host redirects a connection to the same port in the
+/// network's namespace. There, IPVS or firewall rules select a task. Performs no I/O.
 /// </summary>
 internal static class PublishedPortForwarding
 {
-    // The marks of published ports contain a kind, the protocol and the port. The marks of virtual addresses are always higher.
+    // A published port's mark encodes its kind, protocol and port. Virtual IP marks are always higher.
     public const uint MeshMark = 0x00400000;
     public const uint LocalMark = 0x00800000;
     public const uint MarkKinds = 0xffc00000;
 
-    /// <summary>The first step: gets the rules of the host.</summary>
-    /// <param name="uplink">The address of the link to the host, in the namespace of the network.</param>
+    /// <summary>Gets the host rules that redirect published ports into the network's namespace.</summary>
+    /// <param name="uplink">The uplink address inside the network's namespace.</param>
     public static IEnumerable<PacketRule> RedirectToNetwork(OverlayNetwork network, IPAddress uplink)
     {
         IEnumerable<PublishedPort> portsOfFamily = network.Ports.Where(p =>
@@ -42,16 +42,16 @@ internal static class PublishedPortForwarding
         }
     }
 
-    /// <summary>The second step with IPVS: gets the rules that mark the packets for <see cref="BalanceWithIpvs"/>.</summary>
+    /// <summary>Gets the rules that mark packets for <see cref="BalanceWithIpvs"/>.</summary>
     public static IEnumerable<PacketRule> MarkForIpvs(OverlayNetwork network) => network.Ports.Select(port => Mark(network, port));
 
-    /// <summary>The second step with IPVS: gets the services and their destinations.</summary>
+    /// <summary>Gets the IPVS services and destinations for the published ports.</summary>
     public static IEnumerable<KernelEntry> BalanceWithIpvs(OverlayNetwork network, AddressFamily family, HostPlan host) =>
         network.Ports.SelectMany(port =>
         {
             OverlayService service = ServiceOf(network, port);
 
-            // With persistence, IPVS uses the port of the destination only for services by address (ip_vs_sched_persist in ip_vs_core.c).
+            // With persistence, IPVS honors the destination's port only for address-based services (ip_vs_sched_persist in ip_vs_core.c).
             IpvsServiceKey key =
                 service.Persistence > TimeSpan.Zero
                     ? IpvsServiceKey.ByAddress(
@@ -63,7 +63,7 @@ internal static class PublishedPortForwarding
             return OverlayPlan.IpvsEntries(service, key, port.TargetPort, isDirect: false);
         });
 
-    /// <summary>The second step without IPVS: gets the rules that select a task.</summary>
+    /// <summary>Gets the rules that select a task when IPVS is not in use.</summary>
     public static IEnumerable<PacketRule> BalanceWithRules(OverlayNetwork network, AddressFamily family)
     {
         foreach (PublishedPort port in network.Ports)
@@ -104,7 +104,7 @@ internal static class PublishedPortForwarding
             Port = port.Port,
         };
 
-    // If only tasks on this host can get connections, the other tasks are removed from the service.
+    // For a local-only port, filters out backends on other hosts.
     private static OverlayService ServiceOf(OverlayNetwork network, PublishedPort port)
     {
         OverlayService service = network.Services.First(s => s.Name == port.Service);

@@ -5,12 +5,12 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>A published port that does not work on this host.</summary>
+/// <summary>A port that could not be published on this host.</summary>
 /// <param name="Protocol">The protocol.</param>
 /// <param name="Port">The port.</param>
 /// <param name="Reason">
-/// What happened, then what to do, without the last full stop. Empty if the host does not have the address of
-/// <see cref="PublishedPort.HostAddress"/>.
+/// The cause and remedy, without a trailing period, or an empty string if <see cref="PublishedPort.HostAddress"/> is not assigned to this
+/// host.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record UnpublishedPort(IpvsProtocol Protocol, ushort Port, string Reason);

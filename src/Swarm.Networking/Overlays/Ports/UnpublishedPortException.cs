@@ -3,8 +3,8 @@ using System.ComponentModel;
 
 namespace Swarm.Networking.Internal;
 
-/// <summary>The failure that belongs to an <see cref="UnpublishedPort"/>.</summary>
-/// <param name="message">The port and the reason.</param>
-/// <param name="innerException">The error of the socket. Null if there is none.</param>
+/// <summary>The error reported for an <see cref="UnpublishedPort"/>.</summary>
+/// <param name="message">A message giving the port and the reason.</param>
+/// <param name="innerException">The underlying socket error, if any.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class UnpublishedPortException(string message, Exception? innerException) : IOException(message, innerException);

@@ -8,30 +8,27 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Overlays;
 
-/// <summary>Protects the tunnels from strangers, and encrypts the tunnels of encrypted networks. Not thread-safe.</summary>
+/// <summary>Blocks tunnel traffic from unknown hosts and configures IPsec for encrypted networks. Not thread-safe.</summary>
 /// <param name="host">The host's namespace.</param>
 /// <param name="hasNftables">Whether nftables is available.</param>
-/// <param name="iptables">The iptables backend. Null if iptables is not available.</param>
+/// <param name="iptables">The iptables backend, or null if iptables is unavailable.</param>
 internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, IptablesBackend? iptables)
 {
     private readonly TunnelRules _rules = new(host, hasNftables, iptables);
 
-    // Whether everything of an earlier encryption was removed from the kernel.
+    // Whether leftover IPsec state has been removed from the kernel.
     private bool _isCleared;
 
-    /// <summary>Gets whether the last call of <see cref="Apply"/> failed. Any thread can read this property.</summary>
+    /// <summary>Gets whether the last <see cref="Apply"/> call failed. Safe to read from any thread.</summary>
     public bool HasFailed { get; private set; }
 
-    /// <summary>
-    /// Configures rules and encryption in the kernel. Call this method after old tunnels were removed and before new tunnels are created.
-    /// </summary>
-    /// <param name="desired">The networks of the host.</param>
+    /// <summary>Applies the firewall rules and IPsec state. Call this after removing old tunnels and before creating new ones.</summary>
+    /// <param name="desired">The host's networks.</param>
     /// <param name="readKernel">Whether to check that the rules still exist.</param>
     /// <param name="changes">Receives the applied changes.</param>
     /// <param name="failures">Receives an exception for each rejected change.</param>
     /// <returns>
-    /// The desired state. If something failed, it does not contain the tunnels of encrypted networks. Other networks keep their tunnels,
-    /// because their tasks need them.
+    /// The desired state. On failure, tunnels are omitted for encrypted networks only, so tasks on other networks stay connected.
     /// </returns>
     public HostNetworks Apply(HostNetworks desired, bool readKernel, ICollection<string> changes, ICollection<Exception> failures)
     {
@@ -104,6 +101,6 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
         }
     }
 
-    // Each owner on a host needs its own request id. Otherwise one owner would remove the policies of the other.
+    // Use a distinct request ID per owner, so that owners sharing a host don't remove each other's policies.
     private static uint IdOf(string owner) => 0x0E5B0000u | BitConverter.ToUInt16(SHA256.HashData(Encoding.UTF8.GetBytes(owner)));
 }

@@ -8,23 +8,22 @@ using Swarm.Networking.Ipsec;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Creates the packet filter rules that protect the tunnels of a host. The tunnels themselves accept packets from everybody who can reach
-/// their port. Does no I/O.
+/// Builds the firewall rules that protect a host's VXLAN tunnels, which would otherwise accept packets from anyone who can reach the port.
+/// Performs no I/O.
 /// </summary>
 /// <remarks>
 /// <para>
-/// A packet of a network is accepted only from the hosts of this network, and only with encryption if the network is encrypted. No program
-/// of this host and no container can send packets to the tunnels of other hosts: these hosts would accept them, because they come from the
-/// address of this host.
+/// A network's packets are accepted only from its member hosts, and must be encrypted if the network is. Local processes and containers are
+/// blocked from sending to other hosts' tunnels, since those packets would carry this host's address and be trusted.
 /// </para>
 /// <para>
-/// A packet is compared with a set of all hosts, so its costs do not depend on their number. With iptables, the hosts are in a tree of chains.
+/// With nftables, peers are looked up in a set, so the per-packet cost is independent of cluster size. With iptables, a tree of chains is
+/// used instead.
 /// </para>
 /// </remarks>
 internal sealed class TunnelFilter(HostNetworks desired)
 {
-    // The bridges of Docker Engine. Containers can forge the addresses of other hosts, and the engine replaces their own address with the
-    // address of this host.
+    // Docker Engine's bridge name prefixes. Containers can spoof other hosts' addresses, and Docker masquerades their traffic as this host.
     private static readonly string[] ContainerLinks = ["docker", "br-"];
     private const int MaxRules = 16;
     private readonly VxlanEncryption _encryption = new(desired.Address, [], []) { Port = desired.TunnelPort };
@@ -33,13 +32,11 @@ internal sealed class TunnelFilter(HostNetworks desired)
     public bool IsIPv6 => desired.Address.AddressFamily == AddressFamily.InterNetworkV6;
 
     /// <summary>
-    /// The table of nftables, without content. Its name comes from the time when only encrypted networks had rules. So an upgrade replaces them.
+    /// An empty nftables table that supplies the family and name. The "-esp" suffix must stay so that upgrades replace the existing table.
     /// </summary>
     public NftTable Table => new(IsIPv6 ? NftFamily.IPv6 : NftFamily.IPv4, desired.Owner + "-esp", []);
 
-    /// <summary>
-    /// The prefix of the chains of iptables. The other rules of the owner have another prefix, because they are replaced at other times.
-    /// </summary>
+    /// <summary>The iptables chain prefix. It differs from that of the owner's other rules, which are replaced independently.</summary>
     public string Prefix => desired.Owner.ToUpperInvariant() + "_ESP-";
 
     private IEnumerable<uint> Encrypted => desired.Networks.Where(static n => n.IsEncrypted).Select(static n => n.Id).Order();
@@ -56,8 +53,8 @@ internal sealed class TunnelFilter(HostNetworks desired)
         ];
         string set = $"{Table.QualifiedName} peers";
 
-        // IPv6 packets can arrive in fragments, and the number of the network could be in the second fragment. Any condition about the connection
-        // lets the kernel join the fragments first. This one is always true.
+        // IPv6 packets can arrive fragmented, with the VNI in the second fragment, so add an always-true conntrack match to force
+        // reassembly.
         string joined = IsIPv6 ? "ct state invalid,established,related,new,untracked " : "";
         NftTable table = Table with
         {
@@ -87,12 +84,13 @@ internal sealed class TunnelFilter(HostNetworks desired)
                 {
                     Hook = new NftHook("filter", "forward", 0),
                 },
-                // Only packets of programs have a socket in this namespace.
+                // Matches only packets from local processes, since no others have a socket in this namespace.
                 new NftChain("output", [$"{ours} meta skuid 0-4294967294 drop"]) { Hook = new NftHook("filter", "output", 0) },
             ],
         };
 
-        // The set and the chains stay the same objects. Otherwise, a packet that is in the old rules while they are replaced would find an empty set.
+        // Flush the set and chains rather than recreating them, or a packet traversing the old rules during the update would see an empty
+        // set.
         return $"table {Table.QualifiedName}\nadd set {set} {{ typeof {family} saddr . @th,96,24; }}\nflush set {set}\n"
             + (peers.Length > 0 ? $"add element {set} {{ {string.Join(", ", peers)} }}\n" : "")
             + table.ToScript(keepChains: true);
@@ -111,7 +109,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
         ];
         string[] outgoing = [.. _encryption.GetExtensionHeaderMatches(), .. networks.Select(static n => n.Match)];
 
-        // Other programs add rules before these, but usually not to this table.
+        // Use the mangle table, where other software is unlikely to insert rules ahead of ours.
         IptablesChain Create(string name, string from, IEnumerable<string> rules) =>
             new("mangle", Prefix + name, [.. rules]) { JumpFrom = from };
         return
@@ -140,7 +138,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
                 .OrderBy(static a => Convert.ToHexString(a.GetAddressBytes()), StringComparer.Ordinal),
         ];
 
-    // Adds the chain that drops packets of all other hosts. With many hosts, it has a chain for each range of addresses.
+    // Adds a chain that drops packets from anyone but the given peers. Long lists are split into subchains by address range.
     private string Add(List<IptablesChain> chains, OverlayNetwork network, IPAddress[] peers, string suffix)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"{Prefix}{network.Id:X}{suffix}");

@@ -5,12 +5,12 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// The rules of the host that protect the tunnels (<see cref="TunnelFilter"/>). They use nftables if it is available, otherwise iptables. It
-/// does not matter which of them other programs use, because nobody can accept a dropped packet. Not thread-safe.
+/// Applies the <see cref="TunnelFilter"/> rules on the host, using nftables if available and iptables otherwise. A drop is final in both,
+/// so it doesn't matter which one other software uses. Not thread-safe.
 /// </summary>
 /// <param name="host">The host's namespace.</param>
 /// <param name="hasNftables">Whether nftables is available.</param>
-/// <param name="iptables">The iptables backend. Null if iptables is not available.</param>
+/// <param name="iptables">The iptables backend, or null if iptables is unavailable.</param>
 internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, IptablesBackend? iptables)
 {
     private readonly NftClient _nft = new(host);
@@ -20,11 +20,11 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
     private uint? _generation;
     private bool _hasRemovedObsolete;
 
-    /// <summary>Sets the rules if they have changed.</summary>
-    /// <param name="desired">The networks of the host. Without networks, the rules are removed.</param>
+    /// <summary>Applies the rules if they have changed.</summary>
+    /// <param name="desired">The host's networks. If there are none, the rules are removed.</param>
     /// <param name="readKernel">Whether to check that the rules still exist.</param>
-    /// <returns>Whether something was changed.</returns>
-    /// <exception cref="FirewallException">The rules were rejected, or there is no tool to set them.</exception>
+    /// <returns>Whether anything changed.</returns>
+    /// <exception cref="FirewallException">The rules were rejected, or no firewall tool is available.</exception>
     public bool Apply(HostNetworks desired, bool readKernel)
     {
         var filter = new TunnelFilter(desired);
@@ -47,7 +47,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             return false;
         }
 
-        // An earlier run of the program can have left rules.
+        // A previous run may have left rules behind.
         bool isFirst = _desired is null;
         string before = isFirst ? Read(filter) : _applied;
         if (text.Length > 0)
@@ -58,7 +58,8 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             }
             catch (FirewallException) when (_hasNftables && iptables is not null && _applied.Length == 0)
             {
-                // Before version 1.0.1, nftables does not support such a set. If nftables has already worked, the next call tries again.
+                // Fall back to iptables, since nftables before 1.0.1 doesn't support our set type. If nftables has worked before, the error
+                // propagates and the next call retries.
                 _hasNftables = false;
                 _desired = null;
                 return Apply(desired, readKernel);
@@ -69,7 +70,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             Remove(filter);
         }
 
-        // If a read fails, the fields must stay as they are.
+        // Do both reads first, so that a failure leaves the fields unchanged.
         uint? generation = ReadGeneration();
         _applied = Read(filter);
         _generation = generation;
@@ -115,7 +116,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         }
     }
 
-    // It takes long to list a table with the addresses of many hosts.
+    // Checks the generation number first, because listing a table with many peers is slow.
     private bool IsUnchanged(TunnelFilter filter)
     {
         uint? now = ReadGeneration();
@@ -161,7 +162,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             filter.IsIPv6
         );
 
-    // An earlier run of the program can have used the other tool.
+    // A previous run may have used the other firewall tool.
     private void RemoveObsolete(TunnelFilter filter)
     {
         if (!_hasRemovedObsolete)

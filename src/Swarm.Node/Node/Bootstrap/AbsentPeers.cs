@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting;
 
-/// <summary>Knows the peers of an agreement that DNS has not listed for a long time. Deterministic. Not thread-safe.</summary>
-/// <param name="maxDnsAge">The longest time for which a cache can hide a peer that runs.</param>
+/// <summary>Tracks which of the agreed founding peers have disappeared from DNS. Deterministic and not thread-safe.</summary>
+/// <param name="maxDnsAge">How long a stale DNS cache can omit a running peer.</param>
 internal sealed class AbsentPeers(TimeSpan maxDnsAge)
 {
     private readonly Dictionary<string, TimeSpan> _absentSince = new(StringComparer.Ordinal);
     private TimeSpan _now;
 
-    /// <summary>Compares the peers of this node with the response of DNS. An empty response is an error of DNS, and proves nothing.</summary>
+    /// <summary>
+    /// Compares this node's peers with a DNS response. An empty response is treated as a DNS failure, not as evidence that peers are gone.
+    /// </summary>
     public void Update(IEnumerable<string> peers, IReadOnlyList<string> listed, TimeSpan now)
     {
         _now = now;
@@ -29,11 +31,11 @@ internal sealed class AbsentPeers(TimeSpan maxDnsAge)
         }
     }
 
-    /// <summary>Checks whether one of these peers has gone.</summary>
+    /// <summary>Checks whether any of the peers has been missing for longer than DNS caching can explain.</summary>
     public bool HasGone(IEnumerable<string> peers) =>
         peers.Any(peer => _absentSince.TryGetValue(peer, out TimeSpan since) && _now - since > maxDnsAge);
 
-    /// <summary>Rejects the agreement of another node if one of its peers has gone. This node would otherwise accept it again.</summary>
+    /// <summary>Rejects a reply whose agreed list includes a departed peer, so that this node does not adopt that list again.</summary>
     public PeerReply Check(PeerReply reply) =>
         reply.State is { IsAgreed: true } state && HasGone(state.Peers)
             ? new PeerReply(reply.Address, null, "it still waits for a host that DNS no longer lists")

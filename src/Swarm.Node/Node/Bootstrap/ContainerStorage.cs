@@ -14,7 +14,10 @@ internal static class ContainerStorage
         "this node is ephemeral: it leaves the cluster when it stops. If all hosts end at once, the stored objects are lost. "
         + "Mount a volume there, or accept this with SwarmNodeOptions.Storage.IsEphemeral = true";
 
-    /// <summary>Checks whether this program runs in a Linux container, and a directory is not on a volume. False if this is unknown.</summary>
+    /// <summary>
+    /// Checks whether the process is running in a Linux container and the directory is not on a volume. Returns false if this cannot be
+    /// determined.
+    /// </summary>
     /// <param name="directory">An absolute path.</param>
     public static bool IsTemporary(string directory)
     {
@@ -33,9 +36,9 @@ internal static class ContainerStorage
         }
     }
 
-    /// <summary>Checks whether a directory is on the root file system, in memory, or in an emptyDir of Kubernetes.</summary>
+    /// <summary>Checks whether a directory is on the root file system, a tmpfs or a Kubernetes emptyDir.</summary>
     /// <param name="directory">An absolute path.</param>
-    /// <param name="mounts">Lines in the format of proc_pid_mountinfo(5). A later mount hides an earlier mount at the same place.</param>
+    /// <param name="mounts">Lines in proc_pid_mountinfo(5) format. Later mounts shadow earlier ones at the same mount point.</param>
     public static bool IsTemporary(string directory, IEnumerable<string> mounts)
     {
         Mount? mount = mounts
@@ -63,7 +66,9 @@ internal static class ContainerStorage
     private sealed record Mount(string Source, string Place, string Type);
 }
 
-/// <summary>Says whether the state directory is deleted with its container. Simulations register one in place of the detection.</summary>
+/// <summary>
+/// Indicates whether the state directory is deleted with its container. Simulations register an instance to bypass detection.
+/// </summary>
 internal sealed record StateStorage(bool IsTemporary)
 {
     public static StateStorage Of(INodeIdentityStore identity) =>

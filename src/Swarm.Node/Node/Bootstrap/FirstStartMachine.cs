@@ -4,12 +4,12 @@ using Swarm.Api.Ext;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Decides whether a node without a cluster waits, joins a cluster or creates it. In each round, the caller requests the state of the other
-/// peers. README.md in this folder explains the rules. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Decides whether a new node should wait, join a cluster or create one, based on the peer states that the caller polls each round. See
+/// README.md in this folder for the rules. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="id">A new random id. The node must not enter a cluster while it responds with this id.</param>
-/// <param name="address">The entry of this node in the list of peers.</param>
-/// <param name="agreed">The list that the node stored after <see cref="FirstStartStep.Agree"/>. Empty if there is none.</param>
+/// <param name="id">A fresh random ID. The node must stop answering with this ID before it joins or creates a cluster.</param>
+/// <param name="address">This node's entry in the peer list.</param>
+/// <param name="agreed">The peer list persisted after <see cref="FirstStartStep.Agree"/>, or an empty list.</param>
 internal sealed class FirstStartMachine(string id, string address, IReadOnlyList<string> agreed)
 {
     private const int MaxDetails = 3;
@@ -21,7 +21,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     // The ids of the other peers, if all of them confirmed this node as the creator in the previous round.
     private string[]? _confirmed;
 
-    /// <summary>Gets the DNS name whose addresses are the peers. Null if the options list the peers.</summary>
+    /// <summary>Gets the DNS name that resolves to the peers, or null if they are listed explicitly.</summary>
     public string? DnsName { get; init; }
 
     /// <summary>Gets the number of peers that a new cluster needs.</summary>
@@ -33,7 +33,10 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     /// <inheritdoc cref="NodeClusterOptions.FoundingHosts"/>
     public IReadOnlyList<string> FoundingHosts { get; init; } = [];
 
-    /// <summary>Gets the response for other peers. After <see cref="FirstStartStep.Agree"/>, store the list before you read it.</summary>
+    /// <summary>
+    /// Gets the state to report to other peers. After <see cref="FirstStartStep.Agree"/>, persist the peer list before reading this
+    /// property.
+    /// </summary>
     public PeerStateResponse State =>
         new()
         {
@@ -48,7 +51,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     private IReadOnlyList<string> Peers => _agreed.Count > 0 ? _agreed : _found;
 
     /// <summary>Starts a round.</summary>
-    /// <param name="found">The sorted peers that the options name now.</param>
+    /// <param name="found">The currently resolved peers, sorted.</param>
     /// <returns>The peers to ask.</returns>
     public IReadOnlyList<string> BeginRound(IReadOnlyList<string> found)
     {
@@ -56,7 +59,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         return [.. _agreed.Union(found).Where(peer => peer != address)];
     }
 
-    /// <summary>Ends a round.</summary>
+    /// <summary>Evaluates a round's replies and returns the next step.</summary>
     /// <param name="replies">One reply for each peer from <see cref="BeginRound"/>, in the same order.</param>
     public FirstStartStep EndRound(IReadOnlyList<PeerReply> replies)
     {
@@ -69,12 +72,12 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         if (DnsName is not null && FindDnsProblem() is { } problem)
         {
-            // A manager with another secret explains more than DNS.
+            // A misconfiguration, such as a mismatched secret, is more useful to report than the DNS problem.
             PeerReply[] rejecting = [.. replies.Where(static r => r.IsMistake)];
             return rejecting.Length > 0 ? WaitFor(rejecting) : new FirstStartStep.Wait(problem);
         }
 
-        // A peer that has agreed cannot change its list. So the other peers of this list must use it, too.
+        // A peer cannot change its list once it has agreed, so everyone on that list must adopt it.
         if (
             _agreed.Count == 0
             && replies.FirstOrDefault(r => r.State is { IsAgreed: true } s && s.Peers.Contains(r.Address) && s.Peers.Contains(address))
@@ -91,7 +94,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return new FirstStartStep.Wait($"no manager responds, and the peers for a new cluster are: {Show(Peers)}. {HowToChangePeers}");
         }
 
-        // DNS can list a member of a cluster that the agreed peers do not know.
+        // A host that appeared in DNS later may belong to a cluster that the agreed peers don't know about.
         IEnumerable<PeerReply> later = DnsName is null ? [] : replies.Where(r => !Peers.Contains(r.Address));
         if (others.Concat(later).Where(static r => r.State is null).ToArray() is { Length: > 0 } missing)
         {
@@ -129,7 +132,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return new FirstStartStep.Wait("all peers respond, and this node creates the cluster when they have agreed");
         }
 
-        // The responses of one round are from different moments. The same ids in two rounds prove a moment at which no peer had a cluster.
+        // Replies within a round are not simultaneous. Seeing the same IDs in two consecutive rounds proves there was an instant when no
+        // peer had a cluster.
         _confirmed = [.. others.Select(static r => r.State!.Id)];
         return confirmedBefore?.SequenceEqual(_confirmed) == true ? new FirstStartStep.Create() : new FirstStartStep.Repeat();
     }
@@ -239,19 +243,19 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 }
 
 /// <summary>The result of a request to a peer.</summary>
-/// <param name="Address">The entry of the peer.</param>
-/// <param name="State">The response. Null if there is none, or if it cannot be used.</param>
-/// <param name="Problem">The reason why there is no response.</param>
-/// <param name="IsMistake">True if an operator must probably correct something.</param>
+/// <param name="Address">The peer's entry in the peer list.</param>
+/// <param name="State">The response, or null if it is missing or unusable.</param>
+/// <param name="Problem">Why there is no usable response.</param>
+/// <param name="IsMistake">Whether the cause is likely a misconfiguration that an operator must fix.</param>
 internal sealed record PeerReply(string Address, PeerStateResponse? State, string Problem = "", bool IsMistake = false);
 
-/// <summary>The action after a round of a <see cref="FirstStartMachine"/>.</summary>
+/// <summary>The action to take after a <see cref="FirstStartMachine"/> round.</summary>
 internal abstract record FirstStartStep
 {
     /// <summary>Report the reason, and start the next round after a delay.</summary>
     public sealed record Wait(string Reason, bool IsMistake = false) : FirstStartStep
     {
-        /// <summary>Gets whether the peers would respond in this way if a cluster had lost all managers.</summary>
+        /// <summary>Gets whether the replies are consistent with a cluster that has lost all its managers.</summary>
         public bool MayHaveLostState { get; init; }
     }
 
@@ -261,9 +265,9 @@ internal abstract record FirstStartStep
     /// <summary>Start the next round.</summary>
     public sealed record Repeat : FirstStartStep;
 
-    /// <summary>The last step: stop responding to peers, then join at one of these managers.</summary>
+    /// <summary>Final step: stop responding to peers, then join through one of these managers.</summary>
     public sealed record Join(IReadOnlyList<PeerReply> Managers) : FirstStartStep;
 
-    /// <summary>The last step: stop responding to peers, then create the cluster.</summary>
+    /// <summary>Final step: stop responding to peers, then create the cluster.</summary>
     public sealed record Create : FirstStartStep;
 }

@@ -12,9 +12,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Requests and serves the state of peers. Both sides prove that they know the secret. Each proof contains the root certificate with which
-/// TLS verified the server, so a man in the middle cannot use it. It also contains a random value of each side, so it cannot be
-/// replayed. Thread-safe.
+/// The client and server for peer state requests, mutually authenticated by the shared secret. Each proof is bound to the server's TLS root
+/// certificate to prevent man-in-the-middle attacks, and to a nonce from each side to prevent replay. Thread-safe.
 /// </summary>
 internal sealed class FormationCalls(
     string secret,
@@ -34,36 +33,35 @@ internal sealed class FormationCalls(
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);
 
-    // Certificates are valid from one hour before they are issued. Nodes with larger differences would reject each other.
+    // Certificates are backdated by one hour, so nodes with more clock skew than that would reject each other.
     private static readonly TimeSpan MaxClockDifference = ClusterCa.Backdate / 2;
 
-    // A false server receives a proof, and can test guesses with it. The derivation makes each guess expensive.
+    // A rogue server could use a caller's proof to brute-force the secret. Key derivation makes each guess expensive.
     private readonly Lazy<byte[]> _key = new(() =>
         issuer.DeriveKey(secret, Encoding.UTF8.GetBytes("swarm.ext.v1.Formation" + clusterName))
     );
 
-    /// <summary>Creates the service for other peers.</summary>
-    /// <param name="credentials">The credentials of the server.</param>
-    /// <param name="getState">Returns the state of this node, on any thread.</param>
+    /// <summary>Creates the gRPC service that other peers call.</summary>
+    /// <param name="credentials">The server credentials.</param>
+    /// <param name="getState">Returns this node's state. May be called on any thread.</param>
     public ServerServiceDefinition Serve(NodeCredentialsSource credentials, Func<PeerStateResponse> getState) =>
         Formation.BindService(new FormationService(this, credentials, getState, time, issuer.CreateTokenSecret()));
 
-    /// <summary>Requests the state of several peers at the same time. Their clocks may differ.</summary>
-    /// <param name="peers">The addresses.</param>
+    /// <summary>Queries several peers concurrently, without checking for clock skew.</summary>
+    /// <param name="peers">The peer addresses.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One reply for each peer, in the same order.</returns>
     public Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
         AskAsync(peers, Timeout.InfiniteTimeSpan, cancellationToken);
 
     /// <summary>
-    /// Requests the state of several peers, but waits only a moment longer after a manager has responded. DNS can list hosts that have ended,
-    /// and their addresses do not respond at all.
+    /// Queries several peers, but stops waiting shortly after a manager responds, because DNS may list dead hosts that never answer.
     /// </summary>
     /// <inheritdoc cref="AskAsync(IReadOnlyList{string}, CancellationToken)"/>
     public async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
         [.. (await AskAsync(peers, WaitAfterManager, cancellationToken)).Select(CheckClock)];
 
-    /// <summary>Checks whether a peer has a manager certificate under the given root, whatever its secret is.</summary>
+    /// <summary>Checks whether a peer has a manager certificate issued by the given root, regardless of its secret.</summary>
     public async Task<bool> IsManagerAsync(string peer, ByteString root, CancellationToken cancellationToken)
     {
         try
@@ -159,7 +157,7 @@ internal sealed class FormationCalls(
         }
     }
 
-    // The text can come from a stranger.
+    // The error message may come from an unauthenticated peer, so truncate and sanitize it.
     private static PeerReply Explain(string peer, SwarmException error) =>
         new(
             peer,
@@ -201,7 +199,7 @@ internal sealed class FormationCalls(
                 new PeerRootResponse { Root = credentials.Current!.RootPem, Challenge = CreateChallenge(time.GetTimestamp(), context) }
             );
 
-        // The caller proves first. So a stranger who calls receives nothing with which to test guesses.
+        // The caller authenticates first, so an attacker gets no proof to brute-force the secret with.
         public override Task<PeerStateResponse> GetState(PeerStateRequest request, ServerCallContext context)
         {
             ByteString root = credentials.Current!.RootPem;
@@ -221,7 +219,7 @@ internal sealed class FormationCalls(
             return Task.FromResult(state);
         }
 
-        // The server stores no challenges, so strangers cannot fill its memory.
+        // Challenges are stateless, so unauthenticated callers cannot exhaust the server's memory.
         private ByteString CreateChallenge(long issued, ServerCallContext context)
         {
             byte[] stamp = BitConverter.GetBytes(issued);

@@ -7,12 +7,12 @@ using Swarm.Core.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Decides for a leader whether its cluster must stop for another one. README.md in this folder explains the rules. Deterministic state machine
-/// without clock or I/O. Not thread-safe.
+/// Decides, on the leader, whether this cluster must stop and yield to another. See README.md in this folder for the rules. A deterministic
+/// state machine with no clock or I/O. Not thread-safe.
 /// </summary>
 internal sealed class OtherClusterMachine
 {
-    // One round can miss a cluster that elects a leader. And a cluster that has just stopped has leases for some more seconds.
+    // A single round can miss a cluster that is mid-election, and a cluster that just stopped still holds leases for a few seconds.
     private const int RoundsBeforeRelease = 2;
 
     private int _calmRounds;
@@ -26,8 +26,8 @@ internal sealed class OtherClusterMachine
             Version = cluster.Meta?.Version?.Index ?? 0,
         };
 
-    /// <summary>Ends a round of calls to the peers.</summary>
-    /// <returns>What the cluster must store.</returns>
+    /// <summary>Evaluates a round of peer replies.</summary>
+    /// <returns>The competing cluster to record, or null if there is none.</returns>
     public OtherCluster? EndRound(Cluster cluster, IEnumerable<PeerReply> replies)
     {
         OtherCluster? stored = OtherCluster.Find(cluster.Spec?.Annotations);
@@ -56,7 +56,7 @@ internal sealed class OtherClusterMachine
         return releases && _calmRounds < RoundsBeforeRelease ? stored : found;
     }
 
-    // Each round can reach another manager first. That must not cause a write.
+    // Keep the stored address, so that reaching a different manager each round doesn't cause a write.
     private static OtherCluster Describe(PeerReply reply, bool wins, OtherCluster? stored) =>
         new(reply.State!.ClusterId, reply.State.Rank.Priority, stored?.Id == reply.State.ClusterId ? stored.Address : reply.Address, wins);
 

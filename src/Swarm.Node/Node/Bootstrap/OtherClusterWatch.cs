@@ -6,12 +6,14 @@ using Swarm.Manager;
 
 namespace Swarm.Hosting;
 
-/// <summary>The I/O adapter of <see cref="OtherClusterMachine"/>. Used only in the node's mailbox.</summary>
+/// <summary>
+/// Polls the peers on behalf of <see cref="OtherClusterMachine"/> and stores its decisions. Use only on the node's mailbox.
+/// </summary>
 internal sealed class OtherClusterWatch(SwarmManager manager, PeerList list, FormationCalls calls, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    // Another cluster can get one of these addresses only after the status of a manager has changed.
+    // Not polled, because another cluster can only take over these addresses after a manager's status changes.
     private readonly HashSet<string> _ownManagers = new(StringComparer.Ordinal);
     private IReadOnlyList<ManagerMember> _members = [];
     private OtherClusterMachine _machine = new();
@@ -36,7 +38,7 @@ internal sealed class OtherClusterWatch(SwarmManager manager, PeerList list, For
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
-            // The manager part is stopping.
+            // The manager is stopping.
         }
     }
 
@@ -62,13 +64,13 @@ internal sealed class OtherClusterWatch(SwarmManager manager, PeerList list, For
 
         try
         {
-            // The version rejects the decision if an operator has preferred this cluster meanwhile.
+            // The version check fails this update if an operator has since marked this cluster as preferred.
             Cluster changed = cluster.WithSpec(cluster.Spec.WithAnnotations(OtherCluster.With(cluster.Spec.Annotations, other)));
             await manager.Writer.SubmitAsync("other-cluster", tx => tx.Update(changed.ShallowCopy()), stopping);
         }
         catch (SwarmException)
         {
-            // The next round decides again, here or on the next leader.
+            // Reevaluated in the next round, by this leader or its successor.
         }
     }
 }

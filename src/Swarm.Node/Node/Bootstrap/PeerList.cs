@@ -7,10 +7,10 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>Resolves <see cref="SwarmNodeOptions.Peers"/>, and finds the entry of this node. Thread-safe.</summary>
-/// <param name="peers">The valid value of the option.</param>
-/// <param name="network">Resolves names, and knows the addresses of this machine.</param>
-/// <param name="time">The clock for the timeout of a name.</param>
+/// <summary>Resolves <see cref="SwarmNodeOptions.Peers"/> and finds this node's entry. Thread-safe.</summary>
+/// <param name="peers">The validated peer list.</param>
+/// <param name="network">Provides name resolution and this machine's addresses.</param>
+/// <param name="time">The clock for DNS timeouts.</param>
 internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork network, TimeProvider time) : IManagerDiscovery
 {
     private const int DefaultPort = 4242;
@@ -19,7 +19,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     private readonly string[] _entries = [.. peers.Select(Normalize).Order(StringComparer.Ordinal)];
     private volatile string _own = "";
 
-    /// <summary>Gets the DNS name whose addresses are the peers. Null if the option lists the peers.</summary>
+    /// <summary>Gets the DNS name that resolves to the peers, or null if they are listed explicitly.</summary>
     public string? DnsName => _entries is [var only] ? HostOf(only) : null;
 
     /// <summary>Gets whether all peers have loopback addresses.</summary>
@@ -28,7 +28,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     /// <summary>Gets the port of the first entry.</summary>
     public int FirstPort => PortOf(_entries[0]);
 
-    /// <summary>Validates the value of the option.</summary>
+    /// <summary>Validates a peer list.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the value is not valid.</exception>
     public static void Validate(IReadOnlyList<string> peers)
     {
@@ -57,7 +57,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         }
     }
 
-    /// <summary>Gets all peers as HOST:PORT, sorted. Empty if the DNS name has no address now.</summary>
+    /// <summary>Returns all peers as sorted HOST:PORT entries, or an empty list if the DNS name does not currently resolve.</summary>
     public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken)
     {
         if (DnsName is null)
@@ -67,17 +67,17 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
 
         IEnumerable<IPAddress> addresses = await ResolveAsync(_entries[0], cancellationToken);
 
-        // Each address can be the only manager. The size of a DNS response limits their number.
+        // Don't truncate the list, because any address could be the only manager. The DNS response size already bounds it.
         return [.. addresses.Select(address => new IPEndPoint(address, FirstPort).ToString()).Distinct().Order(StringComparer.Ordinal)];
     }
 
-    /// <summary>Gets the other peers. Each of them can be a manager.</summary>
+    /// <summary>Returns the other peers, any of which may be a manager.</summary>
     public async ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
         [.. (await GetAllAsync(cancellationToken)).Where(peer => peer != _own)];
 
-    /// <summary>Finds the entry of this node, and the addresses that follow from it. Addresses in the options have priority.</summary>
-    /// <returns>Null if no entry belongs to this machine now.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: several entries belong to this machine.</exception>
+    /// <summary>Finds this node's entry and derives its addresses from it. Explicitly configured addresses take precedence.</summary>
+    /// <returns>The entry, or null if none currently matches this machine.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: more than one entry matches this machine.</exception>
     public async Task<OwnPeer?> FindOwnAsync(UsedAddresses options, string nodeName, CancellationToken cancellationToken)
     {
         IReadOnlyList<string> all = await GetAllAsync(cancellationToken);
@@ -113,7 +113,8 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         _own = entry;
         int port = PortOf(entry);
 
-        // The own name also resolves to addresses that no peer can reach, such as 127.0.0.1. So the other peers decide about the family.
+        // Take the address family from the other peers, because this host's name may also resolve to unreachable addresses such as
+        // 127.0.0.1.
         IPAddress[] others = [.. found.Where(peer => peer.Entry != entry).SelectMany(static peer => peer.Addresses)];
         bool isIPv6 = (others.Length > 0 ? others : addresses) is { Length: > 0 } known && Array.TrueForAll(known, IsIPv6);
         string listen;
@@ -139,7 +140,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
             return new OwnPeer(entry, listen, options.Advertise);
         }
 
-        // Clients of tasks need an IP address. Many systems resolve their own name to a loopback address, which other machines cannot use.
+        // Clients need an IP address to reach tasks. Skip loopback addresses, which many systems return for their own host name.
         IPAddress? advertised = FindLiteral(entry)
             ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && (!isIPv6 || IsIPv6(a)) && local.Value.Contains(a))
             ?? others.Select(network.FindSource).OfType<IPAddress>().FirstOrDefault();
@@ -185,7 +186,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         return addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a));
     }
 
-    // A cache of DNS can be older than this host. The host needs its entry only to create a cluster, and not to join one.
+    // Cached DNS results may predate this host. It only has to be listed to create a cluster, not to join one.
     private string? GuessOwnEntry(UsedAddresses options, IEnumerable<IPAddress> peers)
     {
         if (options.Advertise.Length > 0)
@@ -234,7 +235,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         return IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address : null;
     }
 
-    // A machine with both kinds of addresses must count once. So IPv6 addresses count only if there are no others.
+    // Use IPv6 addresses only if there are no IPv4 ones, so that a dual-stack machine is counted once.
     private async Task<IPAddress[]> ResolveAsync(string entry, CancellationToken cancellationToken)
     {
         try
@@ -253,7 +254,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     }
 }
 
-/// <summary>The entry of this node in <see cref="SwarmNodeOptions.Peers"/>.</summary>
+/// <summary>This node's entry in <see cref="SwarmNodeOptions.Peers"/>.</summary>
 /// <param name="Entry">The entry, as HOST:PORT.</param>
 /// <param name="Listen">The value for <see cref="NodeAddressOptions.Listen"/>.</param>
 /// <param name="Advertise">The value for <see cref="NodeAddressOptions.Advertise"/>.</param>

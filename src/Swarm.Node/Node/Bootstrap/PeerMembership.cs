@@ -16,17 +16,19 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The I/O adapter of <see cref="FirstStartMachine"/>. It lets a node with <see cref="SwarmNodeOptions.Peers"/> find its cluster. Used only in
+/// Drives <see cref="FirstStartMachine"/> to find the cluster for a node configured with <see cref="SwarmNodeOptions.Peers"/>. Use only on
 /// the node's mailbox.
 /// </summary>
 internal sealed class PeerMembership(NodeContext context, PeerList list) : Membership
 {
-    /// <summary>Says what to do if only workers remain. They do not listen, so they look like missing peers.</summary>
+    /// <summary>Recovery advice for when only workers remain. Workers don't accept connections, so they look like missing peers.</summary>
     public const string IfAllManagersAreLost =
         "Check whether a manager still runs on any host. Only if none does, the stored objects are lost: "
         + "then start all hosts again with empty directories";
 
-    /// <summary>The time without a manager before <see cref="IfAllManagersAreLost"/> is shown. A normal start or handover is shorter.</summary>
+    /// <summary>
+    /// How long to go without a manager before showing <see cref="IfAllManagersAreLost"/>. Longer than a normal startup or handover.
+    /// </summary>
     public static readonly TimeSpan AdviceDelay = TimeSpan.FromSeconds(20);
 
     private const int MinDifferentCharacters = 8;
@@ -36,12 +38,12 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
 
-    // Caches of DNS usually keep a response for up to 30 s.
+    // DNS responses are typically cached for up to 30 seconds.
     private static readonly TimeSpan MaxDnsAge = TimeSpan.FromMinutes(1);
 
     private readonly FormationCalls _calls = CreateCalls(context, context.Options.Secret!, context.Options.Cluster.Name);
 
-    // The cluster may not have had a name before.
+    // Also try an empty name, since the cluster may have been unnamed before.
     private readonly FormationCalls[] _previousCalls =
         context.Options.Cluster.PreviousSecret is { } previous && !string.IsNullOrWhiteSpace(previous)
             ? [.. new[] { context.Options.Cluster.Name, "" }.Distinct().Select(name => CreateCalls(context, previous, name))]
@@ -56,7 +58,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 
     public override IManagerDiscovery Discovery => list;
 
-    // Peers with loopback addresses share one container, for example during development. No platform replaces one of them.
+    // Loopback peers share one container, as in development, so they are never replaced individually.
     public override bool IsEphemeral { get; } =
         context.Configured.Storage.IsEphemeral
         ?? (!list.IsLocal && context.Dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path));
@@ -87,7 +89,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     public override async Task<string?> FindAddressAsync(ManagerAddress manager, CancellationToken cancellationToken) =>
         (await list.FindOwnAsync(UsedAddresses.Of(context.Configured), context.Configured.NodeName, cancellationToken))?.Advertise;
 
-    // A node that belongs to a cluster also starts if it does not find its entry.
+    // An existing cluster member must start even if it can't find its peer entry.
     public override async Task UseOwnAddressesAsync(CancellationToken cancellationToken)
     {
         WarnAboutRisks();
@@ -126,7 +128,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
                     is FirstStartStep.Join join
             )
             {
-                // The error of the previous attempt stays visible, because it says what to do.
+                // Keep showing the previous attempt's error, which is more actionable.
                 if (!_showsJoinError)
                 {
                     context.ReportWait("the cluster exists, and the node joins it");
@@ -177,7 +179,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         }
     }
 
-    /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
+    /// <summary>Filters out workers and offline peers, because trying every peer would take the agent too long.</summary>
     /// <returns>Managers of this cluster, authenticated by the secret or by their certificate.</returns>
     public override async Task<IReadOnlyList<string>> SelectManagersAsync(
         IReadOnlyList<string> addresses,
@@ -216,7 +218,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     private static FormationCalls CreateCalls(NodeContext context, string secret, string? clusterName) =>
         new(secret.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time, clusterName?.Trim() ?? "");
 
-    // The previous secret only finds a cluster. It never creates one.
+    // The previous secret may be used to join a cluster, but never to create one.
     private async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
     {
         IReadOnlyList<PeerReply> replies = await _calls.FindManagersAsync(peers, cancellationToken);
@@ -238,7 +240,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         return replies;
     }
 
-    // A node that cannot vote takes no part in the agreement.
+    // Non-voting nodes don't take part in forming the cluster.
     private async Task<FirstStartStep> WaitForManagerAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -306,7 +308,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         return own.Entry;
     }
 
-    // A failure of DNS must not move a machine with several networks into another one.
+    // Use the route to the known managers, so that a DNS failure doesn't move a multihomed machine to another network.
     private IPAddress? FindSourceForKnownManagers() =>
         Dependencies
             .Identity.LoadManagers()
@@ -318,10 +320,10 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     private void UseAddresses(string listen, string advertise) =>
         context.UseAddresses(context.Addresses with { Listen = listen, Advertise = advertise });
 
-    // The server stops before the node enters a cluster. So a response always means that the node has no cluster.
+    // The temporary server stops before the node joins or creates a cluster, so a response from it always means that the node has none.
     private async Task<FirstStartStep> AskUntilDecidedAsync(string own, CancellationToken cancellationToken)
     {
-        // A node without an identity knows no managers. So their place in the store is free for the agreed list.
+        // A node without an identity has no saved managers, so that slot is reused for the agreed peer list.
         FirstStartMachine machine = CreateMachine(own, Dependencies.Identity.LoadManagers());
         var absent = new AbsentPeers(MaxDnsAge);
         IReadOnlyList<string> found = await list.GetAllAsync(cancellationToken);
@@ -330,7 +332,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         await using IAsyncDisposable server = await ServeAsync(cancellationToken);
         while (true)
         {
-            // The platform has replaced a peer before the cluster existed. Like a new start of this ephemeral host, this ends its agreement.
+            // If the platform replaced a peer before the cluster formed, drop the agreement, just as restarting this ephemeral host would.
             absent.Update(_state.Peers, found, context.Time.GetElapsedTime(_started));
             if (IsEphemeral && list.DnsName is not null && _state.IsAgreed && absent.HasGone(_state.Peers))
             {
@@ -370,7 +372,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             MinPeers = list.DnsName is null ? 2 : context.Options.Cluster.MinPeers,
         };
 
-    // TLS needs a certificate. It has a random key, and has no meaning in the cluster.
+    // Uses a throwaway certificate to satisfy TLS. It grants nothing in the cluster.
     private Task<IAsyncDisposable> ServeAsync(CancellationToken cancellationToken)
     {
         DateTimeOffset now = context.Time.GetUtcNow();
@@ -396,21 +398,21 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             Token = Rpc.JoinToken.Parse(managers[0].State!.JoinToken),
             Availability = context.Options.Placement.Availability,
 
-            // These managers can be replaced at any time. So ask the peers again soon.
+            // These managers may be replaced at any time, so give up early and query the peers again.
             MaxTries = 2,
             MaxPolls = MaxJoinPolls,
             RetryDelay = RoundDelay,
         };
         try
         {
-            // Each attempt begins with another manager, in case one of them cannot reach the leader.
+            // Start each attempt with a different manager, in case one can't reach the leader.
             int first = _joins++ % managers.Count;
             string[] addresses = [.. managers.Skip(first).Concat(managers.Take(first)).Select(static m => m.Address)];
             return await context.JoinAsync(addresses, join, cancellationToken);
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
         {
-            // The only manager that is left can be one that has not received the log yet.
+            // The only surviving manager may not have received the log yet.
             string reason = $"the cluster exists, but the node cannot join yet: {e.Message.TrimEnd('.')}";
             Report(IsEphemeral ? AddAdvice(reason) : reason, isMistake: false);
             _showsJoinError = true;
@@ -425,7 +427,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     {
         _showsJoinError = false;
 
-        // After this time, no cache explains the wait.
+        // By this point, DNS caching can no longer explain the wait.
         isMistake |= list.DnsName is not null && context.Time.GetElapsedTime(_started) > MaxDnsAge;
         if (reason == context.State.WaitReason && isMistake == _hasWarned)
         {

@@ -7,10 +7,10 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>A node that creates its cluster alone, or joins with a token. Used only in the node's mailbox.</summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="managers">The addresses of the managers to join. Can be empty.</param>
-/// <param name="token">The join token. Empty if there is none.</param>
+/// <summary>Membership for a node that creates a cluster by itself or joins one with a token. Use only on the node's mailbox.</summary>
+/// <param name="context">The node context.</param>
+/// <param name="managers">The manager addresses to join through. May be empty.</param>
+/// <param name="token">The join token, or an empty string if there is none.</param>
 internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string> managers, string token) : Membership
 {
     public override EntryKind Entry => token.Length > 0 ? EntryKind.Join : EntryKind.Create;
@@ -60,7 +60,7 @@ internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string>
         }
     }
 
-    // A new node cannot know whether the cluster is electing a leader, or has lost its majority.
+    // A new node can't tell a leader election from a loss of quorum.
     private static SwarmException AddRecovery(SwarmException error)
     {
         if (error.Reason != LeaderForwarding.NoLeaderReason)
@@ -71,7 +71,7 @@ internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string>
         return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
     }
 
-    // All managers can have the same list. Nothing listens at the address of this node yet.
+    // All managers may share one address list. Skip this node's address, since it isn't listening yet.
     private IReadOnlyList<string> FindOtherAddresses()
     {
         UsedAddresses own = context.Addresses;

@@ -12,8 +12,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Renews the certificate of the node at a random time between 50 % and 80 % of its validity. It also renews if the manager requests it
-/// (state ROTATE) and after a change of the node's role. Used only in the node's mailbox.
+/// Renews the node's certificate at a random point between 50% and 80% of its lifetime, when a manager requests it (the ROTATE state), and
+/// when the node's role changes. Use only on the node's mailbox.
 /// </summary>
 internal sealed class CertificateRenewer(
     NodeEnroller enroller,
@@ -33,7 +33,7 @@ internal sealed class CertificateRenewer(
     private ITimer? _clockCheck;
     private DateTimeOffset _due;
 
-    // The managers have issued a certificate that is not valid yet. Another one would not help.
+    // Set when a newly issued certificate is not yet valid by the local clock, in which case renewing again won't help.
     private bool _isClockBehind;
     private CancellationToken _stopping;
     private Task _renewal = Task.CompletedTask;
@@ -42,29 +42,32 @@ internal sealed class CertificateRenewer(
     private NodeRole? _role;
     private NodeRole? _roleSinceRequest;
 
-    // The role that the session had reported before the last renewal, if the new certificate has another one. The timer renews again.
+    // The role that the session reported but the last renewal did not grant. Retrying is left to the timer.
     private NodeRole? _deniedRole;
     private int _failures;
 
-    // The newest root of the managers, while the certificate of this node does not belong to it.
+    // The managers' latest root, held until this node has a certificate that chains to it.
     private ByteString _nextRoot = ByteString.Empty;
 
-    /// <summary>Gets the action that is called after the certificate was replaced.</summary>
+    /// <summary>Gets the callback invoked after the certificate is replaced.</summary>
     public Action Renewed { get; init; } = static () => { };
 
     /// <summary>
-    /// Gets the action that is called before a new root certificate is saved. A manager then replaces or deletes the key of the former
-    /// root.
+    /// Gets the callback invoked before a new root certificate is saved, so that a manager can replace or delete the old root key.
     /// </summary>
     public Action RootReplacing { get; init; } = static () => { };
 
-    /// <summary>Gets the function that finds a replacement for a certificate that is not valid now, without the managers. It can return null.</summary>
+    /// <summary>
+    /// Gets a callback that obtains a replacement for a currently invalid certificate without contacting the managers, or returns null.
+    /// </summary>
     public Func<CancellationToken, Task<NodeCredentials?>> FindValid { get; init; } = static _ => Task.FromResult<NodeCredentials?>(null);
 
-    /// <summary>Gets the function that checks whether the node's own log has a leader, and contains no demotion of the node.</summary>
+    /// <summary>Gets a callback that checks whether the local Raft log has a leader and no record of this node's demotion.</summary>
     public Func<bool> IsManagerInOwnLog { get; init; } = static () => false;
 
-    /// <summary>Gets or sets whether the certificate is not stored. Then the node renews it as soon as it has a session.</summary>
+    /// <summary>
+    /// Gets or sets whether the certificate exists only in memory, in which case it is renewed as soon as the node has a session.
+    /// </summary>
     public bool IsTemporary { get; set; }
 
     public void Start(CancellationToken stopping)
@@ -74,7 +77,7 @@ internal sealed class CertificateRenewer(
         _clockCheck = mailbox.Time.CreateTimer(_ => mailbox.Post(CheckClock), null, ClockCheckPeriod, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Stops the timer and waits for a renewal in progress. Cancel the token of <see cref="Start"/> before.</summary>
+    /// <summary>Stops the timers and waits for any renewal in progress. Cancel the token passed to <see cref="Start"/> first.</summary>
     public Task StopAsync()
     {
         _timer?.Dispose();
@@ -88,7 +91,7 @@ internal sealed class CertificateRenewer(
         _role = node.Role;
         _roleSinceRequest = node.Role;
 
-        // After a forced new cluster, two clusters can disagree about the role. Each renewal would then cause the next one.
+        // After a forced new cluster, the two clusters may disagree about the role, which would cause a renewal loop.
         _deniedRole = node.Role == _deniedRole ? _deniedRole : null;
         if (IsRenewalNeeded() && _deniedRole is null)
         {
@@ -96,7 +99,7 @@ internal sealed class CertificateRenewer(
         }
     }
 
-    /// <summary>The other managers accepted this manager. So its role is manager now.</summary>
+    /// <summary>Records that the other managers have accepted this node as a manager.</summary>
     public void OnManagerAccepted()
     {
         _role = NodeRole.Manager;
@@ -113,15 +116,14 @@ internal sealed class CertificateRenewer(
 
         try
         {
-            // The certificate of this node must belong to the new root. Otherwise this node and the other nodes would no longer trust each
-            // other.
+            // This node's certificate must chain to the new root, or it and the other nodes would stop trusting each other.
             issuer.Verify(current.Pair.CertificatePem, rootPem, mailbox.Time.GetUtcNow());
             _nextRoot = ByteString.Empty;
             Replace(current.WithRoot(issuer, rootPem));
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unauthenticated)
         {
-            // The root has changed while this node was off. A new certificate belongs to the new root.
+            // The root was rotated while this node was offline. Renew to get a certificate issued by the new root.
             _nextRoot = rootPem;
             if (!_renewing)
             {
@@ -130,7 +132,7 @@ internal sealed class CertificateRenewer(
         }
         catch (Exception e)
         {
-            // The application can replace the identity store, so any error is possible.
+            // A custom identity store can throw anything.
             HostingLog.RootNotTaken(logger, e.Message);
         }
     }
@@ -151,7 +153,7 @@ internal sealed class CertificateRenewer(
 
         _due = now + wait;
 
-        // Timers support at most 49 days. A longer delay is divided into steps.
+        // Timers are limited to about 49 days, so split longer delays into steps.
         TimeSpan step = TimeSpan.FromDays(30);
         bool isLastStep = wait <= step;
         if (wait < TimeSpan.Zero)
@@ -167,7 +169,7 @@ internal sealed class CertificateRenewer(
         _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(isLastStep ? Renew : Schedule), null, wait, Timeout.InfiniteTimeSpan);
     }
 
-    // Timers do not notice a step of the clock.
+    // Timers don't react to wall-clock jumps, so poll for them.
     private void CheckClock()
     {
         if (_stopping.IsCancellationRequested)
@@ -228,8 +230,8 @@ internal sealed class CertificateRenewer(
                 HostingLog.Renewed(logger, renewed.NotAfter);
             }
 
-            // Renew again after a delay in three cases: there is a new request, the certificate still has the old role because the role
-            // changed a moment ago, or the clocks differ so much that the new certificate is already old.
+            // Retry with backoff if another renewal was requested, the certificate missed a recent role change, or clock skew makes it
+            // already due for renewal.
             bool isOld = mailbox.Time.GetUtcNow() >= RenewalSchedule.GetLatest(renewed.NotBefore, renewed.NotAfter);
             _failures = isOld || IsRenewalNeeded() ? _failures + 1 : 0;
             if (isOld)
@@ -243,8 +245,7 @@ internal sealed class CertificateRenewer(
         }
         catch (Exception e)
         {
-            // The application can replace the identity store, so any error is possible. Without a new attempt, the certificate would
-            // expire.
+            // A custom identity store can throw anything. Always retry, or the certificate would expire.
             _failures++;
             reportProblem?.Invoke(e.Message);
             LogFailure(e.Message);
@@ -263,22 +264,22 @@ internal sealed class CertificateRenewer(
     private void LogFailure(string reason) =>
         HostingLog.NotRenewed(logger, credentials.Current!.NotAfter, GoDuration.Format(RenewalSchedule.RetryAfter(_failures)), reason);
 
-    // The role can change twice during a renewal. With the certificate of a worker, a manager would delete its log, although the other
-    // managers need its vote. And a manager that has forced a new cluster by mistake demotes all others, whose group still works.
+    // A manager that installs a worker certificate deletes its log, even if its vote is still needed. Guard against two causes: the role
+    // changed twice during the renewal, or another manager mistakenly forced a new cluster and demoted a Raft group that still works.
     private bool IsOutdated(NodeCredentials renewed)
     {
         NodeRole current = credentials.Current!.Role;
         return renewed.Role != current && (_roleSinceRequest == current || (current == NodeRole.Manager && IsManagerInOwnLog()));
     }
 
-    // Called before each call, because the managers can change during a renewal. This node's own manager can also be one of them.
+    // Evaluated per request, because the managers (which may include this node) can change during a renewal.
     private string Pick()
     {
         IReadOnlyList<string> known = managers();
         return known[random.Next(known.Count)];
     }
 
-    // The cluster can change its root during a renewal. The renewed certificate must not bring back the old root.
+    // The root may rotate during a renewal. Don't let the renewed credentials restore the old one.
     private NodeCredentials WithNewestRoot(NodeCredentials renewed)
     {
         ByteString next = _nextRoot;

@@ -7,18 +7,18 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Finds managers with a DNS name, for example a headless service or a round-robin record. Each address of the name is a manager, and all
-/// managers use the same port. Each call resolves the name again. If the name does not exist yet, there are no managers. Thread-safe.
+/// Discovers managers through a DNS name, such as a headless service or round-robin record. Every address is treated as a manager on the
+/// same port. The name is resolved on each call, and an unknown name yields an empty list. Thread-safe.
 /// </summary>
 internal sealed class DnsManagerDiscovery : IManagerDiscovery
 {
     private readonly int _port;
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _resolve;
 
-    /// <summary>Creates a discovery for a DNS name.</summary>
+    /// <summary>Creates an instance that resolves the given DNS name.</summary>
     /// <param name="name">The DNS name.</param>
     /// <param name="port">The port on which the managers listen, 1 to 65535.</param>
-    /// <param name="resolve">Resolves a name. Default: the resolver of the operating system.</param>
+    /// <param name="resolve">The name resolver. Defaults to the operating system's.</param>
     public DnsManagerDiscovery(string name, int port, Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -40,7 +40,7 @@ internal sealed class DnsManagerDiscovery : IManagerDiscovery
             IPAddress[] found = await _resolve(Name, cancellationToken);
             string port = _port.ToString(CultureInfo.InvariantCulture);
 
-            // Resolvers return addresses in random order. Sort them, so that repeated calls return the same result.
+            // Sort for a stable result, since resolvers return addresses in arbitrary order.
             return
             [
                 .. found

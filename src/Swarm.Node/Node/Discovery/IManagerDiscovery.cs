@@ -2,18 +2,18 @@
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Finds addresses of the cluster's managers. A joining node calls it until a manager accepts the node. At a restart, a node adds the
-/// result to the managers that it already knows. The result can be incomplete, and can contain addresses on which nothing listens yet.
-/// Implementations are thread-safe.
+/// Discovers the addresses of the cluster's managers. A joining node polls it until a manager accepts the node, and a restarting node adds
+/// the results to its known managers. Results may be incomplete or include addresses that are not listening yet. Implementations must be
+/// thread-safe.
 /// </summary>
 public interface IManagerDiscovery
 {
-    /// <summary>Gets the addresses that are known now.</summary>
+    /// <summary>Gets the currently known manager addresses.</summary>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>Addresses as HOST:PORT. Empty if no address is known. Only the first 64 are used.</returns>
+    /// <returns>The addresses in HOST:PORT format, or an empty list if none are known. Only the first 64 are used.</returns>
     /// <exception cref="Swarm.Core.SwarmException">
-    /// Unavailable: the addresses are not available now, but a later attempt can succeed. Any other code: someone must first solve the
-    /// problem that the message describes.
+    /// Discovery failed. Unavailable indicates a transient failure that can be retried. Any other code requires fixing the problem
+    /// described in the message.
     /// </exception>
     ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default);
 }

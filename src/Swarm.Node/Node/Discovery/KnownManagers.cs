@@ -6,8 +6,8 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The other managers that a node knows: from its last sessions, from its options and from the discovery. If the node loses all of them, it
-/// starts the discovery again. Used only in the node's mailbox, except <see cref="Others"/> and <see cref="Addresses"/>.
+/// Tracks the other managers known from recent sessions, options and discovery, and reruns discovery when none is reachable. Use only on
+/// the node's mailbox, except for thread-safe members such as <see cref="Others"/> and <see cref="Addresses"/>.
 /// </summary>
 internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
 {
@@ -22,16 +22,16 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     /// <summary>Gets the addresses of the other managers, as HOST:PORT. Thread-safe.</summary>
     public IReadOnlyList<string> Others => _others;
 
-    /// <summary>Gets the addresses of all managers by the ids of their nodes, as a manager reported them. Thread-safe.</summary>
+    /// <summary>Gets all manager addresses by node ID, as last reported by a manager. Thread-safe.</summary>
     public IReadOnlyDictionary<string, string> Addresses => _addresses;
 
-    /// <summary>Gets those <see cref="Addresses"/> that are not reachable, or cannot vote yet. Thread-safe.</summary>
+    /// <summary>Gets the <see cref="Addresses"/> of managers that are unreachable or cannot vote yet. Thread-safe.</summary>
     public IReadOnlyList<string> Missing => _missing;
 
-    /// <summary>Gets or sets the action that receives newly found managers.</summary>
+    /// <summary>Gets or sets the callback invoked with newly discovered managers.</summary>
     public Action<IReadOnlyList<string>> Found { get; set; } = static _ => { };
 
-    /// <summary>Checks whether the node knew other managers at its last session. Never throws.</summary>
+    /// <summary>Checks whether the node knew of other managers in its last session. Never throws.</summary>
     public bool KnewOthers()
     {
         try
@@ -45,18 +45,17 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         }
     }
 
-    /// <summary>Finds the other managers at a start.</summary>
-    /// <param name="isRequired">True if the node cannot work without another manager. Then an error of the discovery ends the
-    /// start.</param>
+    /// <summary>Finds the other managers at startup.</summary>
+    /// <param name="isRequired">Whether the node needs another manager to run. If so, a discovery error can fail startup.</param>
     /// <param name="cancellationToken">Cancels the discovery.</param>
-    /// <returns>At most <see cref="SwarmNodeOptions.MaxManagers"/> addresses. Empty if the node knows no other manager.</returns>
-    /// <exception cref="SwarmException">The discovery failed, and no other manager is known.</exception>
+    /// <returns>Up to <see cref="SwarmNodeOptions.MaxManagers"/> addresses, or an empty list if no other manager is known.</returns>
+    /// <exception cref="SwarmException">Discovery failed and no other manager is known.</exception>
     public async Task<IReadOnlyList<string>> FindAsync(bool isRequired, CancellationToken cancellationToken)
     {
         var known = new List<string>(context.Dependencies.Identity.LoadManagers());
         known.InsertRange(0, [.. context.Membership.JoinAddresses.Except(known)]);
 
-        // Most peers of a large cluster are workers, which do not listen. A node that needs a manager first tries the known managers.
+        // Try the known managers before the peer list, because most peers in a large cluster are workers that don't accept connections.
         if (context.Discovery is { } discovery && !(discovery == context.Membership.Discovery && isRequired && known.Count > 0))
         {
             known.AddRange((await DiscoverAsync(discovery, isRequired && known.Count == 0, cancellationToken)).Except(known));
@@ -73,25 +72,25 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         _missing = [];
     }
 
-    /// <summary>Stores the managers that a manager sent, also for the next start.</summary>
+    /// <summary>Records the list received from a manager and persists it for the next start.</summary>
     public void OnManagersChanged(IReadOnlyList<WeightedPeer> managers)
     {
         Peer[] peers = [.. managers.Select(static m => m.Peer).Where(static p => p?.Addr.Length > 0)];
         if (peers.Length > 0)
         {
-            // A new manager joins in the saved order, and a missing manager would delay it. The other lists keep their order, because
-            // their users take the next entry after a failure.
+            // Save unreachable managers last, because a joining manager tries addresses in this order. Don't reorder the other lists, whose
+            // consumers fail over to the next entry.
             Save([.. peers.Select(static p => p.Addr).OrderBy(_missing.Contains)]);
             _addresses = ImmutableSortedDictionary
                 .Create<string, string>(StringComparer.Ordinal)
                 .SetItems(peers.Select(static p => KeyValuePair.Create(p.NodeId, p.Addr)));
 
-            // This list is needed when this node is no longer a manager. It is sent again only after a change.
+            // Keep the list in case this node is demoted, since it is only resent when it changes.
             _others = [.. peers.Where(p => p.NodeId != context.Credentials.Current?.NodeId).Select(static p => p.Addr)];
         }
     }
 
-    /// <summary>Adds managers that the node can use immediately, and after the next start.</summary>
+    /// <summary>Adds managers for immediate use and persists them for the next start.</summary>
     public void Add(IReadOnlyList<string> found)
     {
         _others = [.. found.Concat(_others.Except(found)).Take(SwarmNodeOptions.MaxManagers)];
@@ -99,29 +98,31 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         Save(_others);
     }
 
-    /// <summary>The agent opened a session.</summary>
+    /// <summary>Called when the agent opens a session.</summary>
     public void OnSessionOpened()
     {
         _lostSessions = 0;
         _hadSession = true;
     }
 
-    /// <summary>The agent lost its session, or could not open one.</summary>
+    /// <summary>Called when the agent loses its session or fails to open one.</summary>
     public void OnSessionLost(CancellationToken cancellationToken)
     {
-        // In a rollout, all managers that a new node has found can leave before its first session.
+        // During a rollout, every manager that a new node found may be gone before its first session.
         int limit = context.IsEphemeral && !_hadSession ? 1 : _others.Count;
         if (_isDiscovering || context.Discovery is not { } discovery || ++_lostSessions < limit)
         {
             return;
         }
 
-        // The node has lost or could not reach each known manager about once. The managers may have new addresses.
+        // Every known manager has now failed about once, so their addresses may have changed.
         _lostSessions = 0;
         context.Mailbox.Observe(RediscoverAsync(discovery, cancellationToken));
     }
 
-    /// <summary>Notes which managers are missing. The health check must not wait for the node's mailbox. Thread-safe.</summary>
+    /// <summary>
+    /// Records which managers are unreachable. Thread-safe, so that health reporting does not wait on the node's mailbox.
+    /// </summary>
     public void SetMissing(IReadOnlyList<WeightedPeer> managers)
     {
         if (managers.Count > 0)
@@ -170,8 +171,8 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         }
         catch (Exception e) when (!isNeeded && !cancellationToken.IsCancellationRequested)
         {
-            // The application can replace the discovery, so any error is possible. It must not end a running program. A leader discovers
-            // managers every few seconds while another manager is off, perhaps for days. So log each problem only once.
+            // Custom discovery can throw anything and must not crash the application. Log each problem once, because the leader runs
+            // discovery every few seconds while a manager is down, which can last for days.
             if (e.Message != _discoveryProblem)
             {
                 HostingLog.NotDiscovered(context.Logger, e.Message);
@@ -182,8 +183,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         }
     }
 
-    // If the list cannot be saved, only the next start is affected. The running node continues. The application can replace the identity
-    // store, so any error is possible.
+    // A custom identity store can throw anything. A failed save only affects the next start, so keep running.
     private void Save(IReadOnlyList<string> addresses)
     {
         try

@@ -6,11 +6,9 @@ internal sealed class StaticManagerDiscovery : IManagerDiscovery
 {
     private readonly string[] _addresses;
 
-    /// <summary>Creates a discovery with a fixed list.</summary>
-    /// <param name="addresses">Addresses as HOST:PORT.</param>
-    /// <exception cref="Swarm.Core.SwarmException">
-    /// InvalidArgument: an address does not have this form. The message contains the address.
-    /// </exception>
+    /// <summary>Creates an instance with a fixed list of addresses.</summary>
+    /// <param name="addresses">The addresses, in HOST:PORT format.</param>
+    /// <exception cref="Swarm.Core.SwarmException">InvalidArgument: an address is malformed. The message identifies which one.</exception>
     public StaticManagerDiscovery(params IEnumerable<string> addresses)
     {
         ArgumentNullException.ThrowIfNull(addresses);

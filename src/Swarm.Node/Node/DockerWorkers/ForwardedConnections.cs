@@ -6,13 +6,14 @@ using Swarm.Manager;
 
 namespace Swarm.Hosting;
 
-/// <summary>Accepts connections and forwards each of them to one of several addresses. Thread-safe.</summary>
+/// <summary>A TCP proxy that forwards each connection to one of several addresses. Thread-safe.</summary>
 /// <param name="options">The port and the limits.</param>
 /// <param name="open">
-/// Gets the addresses for a caller, best first. Null if the connection must be reset. Otherwise <paramref name="close"/> is called later.
+/// Returns the destinations for a caller in order of preference, or null to reset the connection. Every non-null result is paired with a
+/// call to <paramref name="close"/>.
 /// </param>
-/// <param name="close">Reports the end of the connection.</param>
-/// <param name="stopping">Ends all connections.</param>
+/// <param name="close">Called when the connection closes.</param>
+/// <param name="stopping">Aborts all connections.</param>
 internal sealed class ForwardedConnections(
     WorkerIntroductionOptions options,
     Func<IPAddress, CancellationToken, Task<IReadOnlyList<IPAddress>?>> open,
@@ -27,7 +28,7 @@ internal sealed class ForwardedConnections(
     private readonly HashSet<Task> _connections = [];
 
     /// <summary>Accepts connections until the listener is closed.</summary>
-    /// <param name="listener">The listener. It must be started.</param>
+    /// <param name="listener">A started listener.</param>
     public async Task AcceptAsync(TcpListener listener)
     {
         while (true)
@@ -47,13 +48,13 @@ internal sealed class ForwardedConnections(
             }
             catch (SocketException)
             {
-                // For example, this process has too many open files. The listener still works.
+                // The listener is still usable after errors such as too many open files.
                 await Task.Delay(AcceptRetryDelay, CancellationToken.None);
             }
         }
     }
 
-    /// <summary>Waits until all connections have ended.</summary>
+    /// <summary>Waits for all connections to close.</summary>
     public Task WaitAsync()
     {
         lock (_gate)
@@ -66,7 +67,7 @@ internal sealed class ForwardedConnections(
     {
         lock (_gate)
         {
-            // Callers that are not known yet also count here.
+            // This count includes callers that have not been identified yet.
             if (_connections.Count >= 2 * options.MaxConnections)
             {
                 Reset(caller);
@@ -87,7 +88,7 @@ internal sealed class ForwardedConnections(
         }
     }
 
-    // The caller notices a reset immediately. If the connection was just dropped, the start of a Docker Engine would wait for 10 s.
+    // A TCP reset fails fast, whereas silently dropping the connection would stall Docker Engine startup for 10 seconds.
     private static void Reset(Socket socket)
     {
         try
@@ -187,7 +188,7 @@ internal sealed class ForwardedConnections(
         }
         catch
         {
-            // This also ends the other direction.
+            // Resetting both sockets also aborts the copy in the other direction.
             Reset(from);
             Reset(to);
             throw;

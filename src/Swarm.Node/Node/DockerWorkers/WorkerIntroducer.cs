@@ -15,12 +15,12 @@ using Swarm.Store;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Listens on the gossip port of a manager and forwards each Docker Engine to another engine. <see cref="WorkerIntroduction"/> decides, this
-/// class only opens sockets and copies bytes.
+/// Listens on a manager's gossip port and proxies each Docker Engine to another engine. Routing decisions are left to
+/// <see cref="WorkerIntroduction"/>.
 /// </summary>
 internal sealed class WorkerIntroducer : IAsyncDisposable
 {
-    // The state can still be old right after the start, and an engine that starts at the same time must find the port free.
+    // Cluster state may be stale right after startup, and a Docker Engine starting at the same time needs the port to be free.
     private static readonly TimeSpan OpenDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan AddressesValidity = TimeSpan.FromSeconds(10);
@@ -43,12 +43,12 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     private bool _hasFailed;
 
     /// <summary>Creates an introducer. Call <see cref="Start()"/> to start it.</summary>
-    /// <param name="options">Settings. They must be valid.</param>
-    /// <param name="writer">The store of the manager.</param>
-    /// <param name="mailbox">Runs the decisions.</param>
+    /// <param name="options">The validated options.</param>
+    /// <param name="writer">The manager's store.</param>
+    /// <param name="mailbox">Serializes routing decisions.</param>
     /// <param name="address">The address on which the manager listens.</param>
-    /// <param name="seed">Seed for the random order of the workers.</param>
-    /// <param name="logger">Receives the events.</param>
+    /// <param name="seed">The seed for shuffling workers.</param>
+    /// <param name="logger">The logger.</param>
     public WorkerIntroducer(
         WorkerIntroductionOptions options,
         StoreWriter writer,
@@ -74,10 +74,10 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates and starts the introducer of a manager, unless it cannot have workers on other machines: it is in memory, or it listens only
-    /// on a loopback address.
+    /// Creates and starts a manager's introducer. In-memory and loopback-only managers are skipped, because they cannot have remote
+    /// workers.
     /// </summary>
-    /// <returns>The introducer. Null if the manager needs none.</returns>
+    /// <returns>The introducer, or null if none is needed.</returns>
     public static WorkerIntroducer? Start(NodeContext context, ManagerAddress address, SwarmManager manager)
     {
         WorkerIntroductionOptions options = context.Dependencies.Manager.WorkerIntroduction;
@@ -99,7 +99,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         return introducer;
     }
 
-    /// <summary>Starts to follow the nodes of the cluster.</summary>
+    /// <summary>Starts watching the cluster's nodes.</summary>
     public void Start() => _following = _mailbox.RunAsync(FollowAsync);
 
     public async ValueTask DisposeAsync()
@@ -131,7 +131,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         }
         catch (NetworkInformationException)
         {
-            // The machine changes its interfaces now. They are read again later.
+            // The network interfaces are changing. They will be read again later.
             return [];
         }
     }
@@ -156,7 +156,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            // The manager part is stopping.
+            // The manager is stopping.
         }
     }
 
@@ -236,7 +236,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         _hasFailed = false;
         WorkerIntroducerLog.Listens(_logger, _options.Port);
 
-        // Bytes are copied outside of the mailbox.
+        // Keep the proxy I/O off the mailbox.
         _accepting = Task.Run(() => _connections.AcceptAsync(listener));
     }
 
@@ -286,7 +286,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         });
 }
 
-/// <summary>The log messages about the introduction of Docker Engines. Event ids and names do not change.</summary>
+/// <summary>Log messages about introducing Docker Engines to each other. Event IDs and names are stable.</summary>
 internal static partial class WorkerIntroducerLog
 {
     [LoggerMessage(

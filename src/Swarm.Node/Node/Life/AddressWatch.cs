@@ -6,21 +6,21 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Notices that the machine has got another address than the one that the node has selected, for example from DHCP. An address in the options
-/// never changes. Used only in the node's mailbox.
+/// Detects when the machine's address changes from the one that the node selected, for example through DHCP. Explicitly configured
+/// addresses are never changed. Use only on the node's mailbox.
 /// </summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="manager">The addresses of the manager part.</param>
+/// <param name="context">The node context.</param>
+/// <param name="manager">The local manager's addresses.</param>
 /// <param name="changed">Called when the node must select its address again.</param>
 internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, Action changed)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
 
-    // While a cable is unplugged, the first address of the machine can be that of a bridge. The node returns when the cable does.
+    // While a cable is unplugged, the node may fall back to a bridge address. Remember the previous one in order to switch back.
     private string _former = "";
 
-    /// <summary>Watches until the node stops its parts. An error is logged, and the next check follows.</summary>
-    /// <param name="stopping">Cancelled when the node stops its parts. The next start selects the address again.</param>
+    /// <summary>Watches for changes until canceled. Failed checks are logged and retried.</summary>
+    /// <param name="stopping">Canceled when the node stops its components. The address is reselected on the next start.</param>
     public async Task RunAsync(CancellationToken stopping)
     {
         bool isLocal =
@@ -38,7 +38,7 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
         {
             while (true)
             {
-                // The delay also combines the many changes of a machine that starts containers.
+                // The delay also coalesces the bursts of changes caused by starting containers.
                 await Task.Delay(Interval, context.Time, stopping);
                 changes.Reader.TryRead(out _);
                 if (await CheckAsync(stopping) && endWatch is not null)
@@ -49,7 +49,7 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
         }
         catch (Exception) when (stopping.IsCancellationRequested)
         {
-            // The node stops its parts.
+            // The node is stopping its components.
         }
         finally
         {
@@ -57,7 +57,7 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
         }
     }
 
-    // Returns false if the check must be repeated, also without another change.
+    // Returns false if the check must run again even without another address change.
     private async Task<bool> CheckAsync(CancellationToken stopping)
     {
         try
@@ -88,7 +88,7 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
     private bool IsLost(string address) =>
         IPEndPoint.TryParse(address, out IPEndPoint? parsed) && !context.Dependencies.Network.HasAddress(parsed.Address);
 
-    // Finds the address that the node would select now. Null if other machines could not reach it.
+    // Returns the address that the node would select now, or null if other machines could not reach it.
     private async Task<string?> FindAsync(CancellationToken stopping)
     {
         try
@@ -98,7 +98,7 @@ internal sealed class AddressWatch(NodeContext context, ManagerAddress manager, 
         }
         catch (SwarmException)
         {
-            // Several peers have the new address until their names have followed.
+            // Several peer entries may match the new address until DNS catches up.
             return null;
         }
     }

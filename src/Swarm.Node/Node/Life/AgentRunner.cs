@@ -13,13 +13,13 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Life;
 
-/// <summary>Starts and stops the agent of a node, and reports its events. Used only in the node's mailbox.</summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="managerPart">The manager part of this node.</param>
-/// <param name="address">The addresses of this manager part.</param>
+/// <summary>Starts and stops the node's agent and relays its events. Use only on the node's mailbox.</summary>
+/// <param name="context">The node context.</param>
+/// <param name="managerPart">Runs the local manager.</param>
+/// <param name="address">The local manager's addresses.</param>
 /// <param name="managers">The other managers.</param>
 /// <param name="router">Connects to the managers.</param>
-/// <param name="report">Receives events in the node's mailbox.</param>
+/// <param name="report">Receives events on the node's mailbox.</param>
 internal sealed class AgentRunner(
     NodeContext context,
     ManagerRunner managerPart,
@@ -38,27 +38,27 @@ internal sealed class AgentRunner(
     private CertificateRenewer? _renewer;
     private CancellationToken _stopping;
 
-    // How often the managers have not known this node since its last session.
+    // The number of NotFound errors from managers since the last session.
     private int _unknownCount;
 
-    // How often a manager was unavailable since the last session. Used only in the mailbox of the agent.
+    // The number of Unavailable errors since the last session. Accessed only on the agent's mailbox.
     private int _unavailableCount;
 
-    /// <summary>Gets the agent, also while it is starting. Null if there is none. Thread-safe.</summary>
+    /// <summary>Gets the running or starting agent, or null if there is none. Thread-safe.</summary>
     public SwarmAgent? Agent => _agent;
 
-    /// <summary>Starts the agent. It continues the stored tasks, and connects to a manager later.</summary>
-    /// <param name="renewer">Receives the changes of the node and of the root certificate.</param>
+    /// <summary>Starts the agent, which resumes its stored tasks and connects to a manager in the background.</summary>
+    /// <param name="renewer">Receives node and root certificate changes.</param>
     /// <param name="random">The source of random delays.</param>
-    /// <param name="isAlone">True to use only the manager part of this node, after a recovery.</param>
-    /// <param name="stopping">Cancelled when the node stops or leaves. This cancels the start, and ends the events.</param>
-    /// <exception cref="SwarmException">The node knows no manager, or the stored tasks cannot be read.</exception>
+    /// <param name="isAlone">True to use only the local manager, after a recovery.</param>
+    /// <param name="stopping">Canceled when the node stops or leaves, which aborts startup and suppresses further events.</param>
+    /// <exception cref="SwarmException">No manager is known, or the stored tasks cannot be read.</exception>
     public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, bool isAlone, CancellationToken stopping)
     {
         _renewer = renewer;
         _stopping = stopping;
 
-        // A manager needs no other manager.
+        // A manager can run without knowing any others.
         bool isManager = context.Current.Role == NodeRole.Manager;
         IReadOnlyList<string> others = isAlone && isManager ? [] : await managers.FindAsync(isRequired: !isManager, stopping);
         if (others.Count == 0 && !isManager)
@@ -75,7 +75,8 @@ internal sealed class AgentRunner(
         IReadOnlyList<string> first = managerPart.Manager is null ? others : [address.Local];
         foreach (string manager in first)
         {
-            // The first manager has just accepted this node. In a rollout, the others can have gone, and would delay the first session.
+            // Prefer the first manager, which just accepted this node. During a rollout the others may be gone and would delay the first
+            // session.
             bool isPreferred = !context.IsEphemeral || manager == first[0];
             picker.Observe(new ManagerPeer("", manager), isPreferred ? ManagerPicker.ObservationWeight : 0);
         }
@@ -92,7 +93,7 @@ internal sealed class AgentRunner(
             context.Dependencies.Loggers.CreateLogger<SwarmAgent>()
         );
 
-        // The manager part can start before the agent has started. The agent then needs its address.
+        // Assign early, so that a local manager that starts first can pass its address to the agent.
         _agent = agent;
         try
         {
@@ -107,7 +108,7 @@ internal sealed class AgentRunner(
     }
 
     /// <summary>Stops the agent.</summary>
-    /// <param name="endTasks">True to stop the tasks of the node.</param>
+    /// <param name="endTasks">True to stop the node's tasks as well.</param>
     /// <param name="isLeaving">True if the node will not return to its cluster.</param>
     public async Task StopAsync(bool endTasks, bool isLeaving = false)
     {
@@ -147,7 +148,7 @@ internal sealed class AgentRunner(
     {
         if (error.Reason == SwarmAgentOptions.NoManagerReason)
         {
-            // This is the start of the only manager. The agent connects as soon as the manager part is running.
+            // The only manager is still starting. The agent connects as soon as it is running.
             return;
         }
 
@@ -170,7 +171,7 @@ internal sealed class AgentRunner(
             }
         );
 
-        // The managers of peers leave in each deployment. The next attempts then use other managers.
+        // In a peer cluster, managers leave during every deployment and the agent retries with others, so don't log the first few failures.
         bool isUsual = context.Membership.HandsOverVotes && code == SwarmErrorCode.Unavailable && ++_unavailableCount <= UsualFailures;
         if (!isRejected && !isUsual)
         {
@@ -184,21 +185,21 @@ internal sealed class AgentRunner(
 
         Post(() =>
         {
-            // A recovery can lose the join of this node. But a single manager may also just not have received it yet.
+            // A recovery may have lost this node's join, but a single NotFound could just come from a lagging manager.
             _unknownCount += code == SwarmErrorCode.NotFound ? 1 : 0;
             if (isRejected || (context.IsEphemeral && code == SwarmErrorCode.NotFound && _unknownCount >= MaxUnknownCount))
             {
                 report(new NodeLifeInput.NodeRejected());
             }
 
-            // A manager without a leader may have been demoted. Since then, all other managers may have been replaced.
+            // A leaderless manager may have been demoted, and all the managers it knew may since have been replaced.
             if (!managerPart.HasLeader)
             {
                 managers.OnSessionLost(_stopping);
             }
             else if (code == SwarmErrorCode.DeadlineExceeded)
             {
-                // The other known addresses may not respond either, if the managers have moved.
+                // Fall back to the local manager. If the managers have moved, the other known addresses may time out too.
                 AddManagers([address.Local]);
             }
         });
@@ -223,8 +224,8 @@ internal sealed class AgentRunner(
             managers.OnManagersChanged(peers);
             if (managerPart.Manager is not null && !peers.Any(p => address.IsOwn(p.Peer?.Addr ?? "")))
             {
-                // The other managers do not know the new address of this manager yet. If they also get new addresses, the agent knows no other
-                // manager.
+                // The other managers don't know this manager's new address yet. Add it so that the agent isn't stranded if their addresses
+                // change too.
                 AddManagers([address.Local]);
             }
         });
@@ -244,11 +245,11 @@ internal sealed class AgentRunner(
         }
     }
 
-    // The agent reports in its own mailbox. The parts of the node change only in the node's mailbox.
+    // Agent events arrive on the agent's mailbox, but node components may only be modified on the node's.
     private void Post(Action work) =>
         context.Mailbox.Post(() =>
         {
-            // An event can arrive after the agent has stopped. It may belong to a cluster that the node has left.
+            // Ignore events that arrive after the agent has stopped, since they may be from a cluster that the node has left.
             if (!_stopping.IsCancellationRequested)
             {
                 work();
@@ -264,7 +265,7 @@ internal sealed class AgentRunner(
         options.IsFinalShutdown = () => context.IsEphemeral || _isLeaving || !context.Options.Tasks.KeepIrreplaceable;
         options.KeepsIrreplaceableTasks = () => context.State.KeepsIrreplaceableTasks && !options.IsFinalShutdown();
 
-        // The node can have had another address in its previous cluster.
+        // The node may have used a different address in its previous cluster.
         options.EngineLabels.Remove(DataPath.AddressLabel);
         if (
             isManager
@@ -272,8 +273,7 @@ internal sealed class AgentRunner(
             && NodeAddresses.FindManagerAddress(context.Addresses.Advertise, context.Addresses.Listen) is { } own
         )
         {
-            // The agent of a manager connects to the manager on its own machine, often with a loopback address. Other nodes cannot send
-            // traffic between tasks there.
+            // A manager's agent often connects over loopback, an address that other nodes can't use for task traffic.
             options.EngineLabels[DataPath.AddressLabel] = own;
         }
 
@@ -292,14 +292,14 @@ internal sealed class AgentRunner(
             options.EngineLabels[PeerNodes.Label] = peer;
         }
 
-        // With peers, the entry of the node is in Advertise or in Listen.
+        // In a peer cluster, the node's peer entry is in either Advertise or Listen.
         options.EngineLabels.Remove(AdvertisedAddress.Label);
         string configured =
             context.Addresses.Advertise.Length > 0 || !context.Membership.SelectsAddresses
                 ? context.Addresses.Advertise
                 : context.Addresses.Listen;
 
-        // A node that cannot vote has no entry. The others use the address from which it reaches its manager.
+        // A non-voting node has no peer entry, so other nodes use the source address of its manager connection.
         configured = context.Options.Cluster.CanVote ? configured : (context.Configured.Addresses.Advertise ?? "");
         if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
         {

@@ -7,15 +7,15 @@ using Swarm.Store;
 
 namespace Swarm.Hosting.Life;
 
-/// <summary>Replaces a certificate that expired while the node did not run.</summary>
+/// <summary>Replaces a certificate that expired while the node was offline.</summary>
 internal sealed partial class ClusterEntry
 {
-    // The managers accept the last certificate of a node, also after it has expired. So the node only needs a manager that responds.
+    // Managers accept a node's most recent certificate even after it expires, so renewal only needs a reachable manager.
     private async Task<NodeCredentials> RenewExpiredAsync(NodeCredentials known, CancellationToken cancellationToken)
     {
         if (known.Role != NodeRole.Manager || !Dependencies.ManagerState.HasKeys)
         {
-            // The node starts without a session, and renews the certificate in the background. Its tasks continue in the meantime.
+            // Start without a session and renew in the background. Tasks keep running in the meantime.
             LogNotValid(known);
             return known;
         }
@@ -60,14 +60,13 @@ internal sealed partial class ClusterEntry
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
         {
-            // The other managers may be in the same situation. Then each manager uses its own log.
+            // The other managers' certificates may have expired too, in which case each falls back to its own log.
             return null;
         }
     }
 
-    // All managers may have been off for longer than their certificates are valid. Then no manager can renew certificates, but each manager
-    // has the root key in its log.
-    // The clock of this machine can also be wrong. So the stored certificate stays until the cluster has issued a new one.
+    // If every manager's certificate expired during an outage, none can serve renewals, but each has the root key in its log. The local
+    // clock might simply be wrong, so keep the stored certificate until the cluster issues a new one.
     private async Task<NodeCredentials?> IssueFromLogAsync(NodeCredentials known, StoreView store, CancellationToken cancellationToken)
     {
         try

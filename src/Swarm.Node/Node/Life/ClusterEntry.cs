@@ -12,30 +12,29 @@ using Swarm.Store;
 namespace Swarm.Hosting.Life;
 
 /// <summary>
-/// Loads the identity of a node, or lets the node create or join a cluster. Deletes the state of a cluster that the node leaves. Used only in
-/// the node's mailbox.
+/// Loads the node's identity, creates or joins a cluster, and deletes cluster state when the node leaves. Use only on the node's mailbox.
 /// </summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="keys">The keys that can encrypt the private key of the node.</param>
+/// <param name="context">The node context.</param>
+/// <param name="keys">The keys used to encrypt the node's private key.</param>
 /// <param name="managers">The other managers.</param>
 internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, KnownManagers managers)
 {
-    // When all managers start after a long time, none of them can respond. So a manager waits only for a short time.
+    // Kept short, because no manager can respond when they all restart after a long outage.
     private static readonly TimeSpan RenewalTimeout = TimeSpan.FromSeconds(10);
 
     // An executor that does not respond must not prevent the node from leaving.
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
 
-    // The cluster blocks the certificate of each removed node until it expires, and each deployment removes all ephemeral nodes.
+    // Kept short, because removed nodes' certificates stay blocklisted until they expire, and every deployment removes all ephemeral nodes.
     private static readonly TimeSpan EphemeralCertificateExpiry = TimeSpan.FromDays(7);
 
     private ClusterBootstrap? _bootstrap;
     private bool _isNewCluster;
 
-    /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
+    /// <summary>Gets whether the node is configured to create a cluster, join one or do neither when it has none.</summary>
     public EntryKind Configured => context.Options.Cluster.IsOptional ? EntryKind.None : context.Membership.Entry;
 
-    /// <summary>Gets whether the certificate of the last start is only in memory, because this manager has issued it itself.</summary>
+    /// <summary>Gets whether this manager issued its own certificate at the last start and holds it only in memory.</summary>
     public bool HasTemporaryCertificate { get; private set; }
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
@@ -44,9 +43,10 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
 
     private DateTimeOffset Now => context.Time.GetUtcNow();
 
-    /// <summary>Returns the data for the first start of the manager part. Later starts find everything in the log.</summary>
-    /// <returns>The data of the cluster if this node created it, now or earlier. Otherwise null. And whether this start creates the
-    /// cluster.</returns>
+    /// <summary>Returns and clears the bootstrap data for the manager's first start. Later starts read everything from the log.</summary>
+    /// <returns>
+    /// The bootstrap data (null unless this node is the cluster's creator), and whether the cluster is being created by this start.
+    /// </returns>
     public (ClusterBootstrap? Bootstrap, bool IsNewCluster) TakeBootstrap()
     {
         (ClusterBootstrap? Bootstrap, bool IsNewCluster) taken = (_bootstrap, _isNewCluster);
@@ -55,7 +55,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         return taken;
     }
 
-    /// <summary>Loads the identity from an earlier start.</summary>
+    /// <summary>Loads the identity saved by a previous run.</summary>
     /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
     public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
     {
@@ -74,7 +74,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
 
         if (Dependencies.ManagerState.HasKeys)
         {
-            // A locked node also reports its address.
+            // Restore addresses before opening the keys, so that a locked node can still report its address.
             context.RestoreAddresses();
             keys.Open();
         }
@@ -108,8 +108,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
     }
 
     /// <summary>
-    /// Creates or joins a cluster. A node that joins saves its identity immediately. The data of a new cluster are saved when the manager
-    /// part starts.
+    /// Creates or joins a cluster. A joining node saves its identity immediately, whereas a new cluster is saved when the manager starts.
     /// </summary>
     /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
     public async Task<NodeLifeInput> CreateIdentityAsync(EntryKind kind, CancellationToken cancellationToken)
@@ -130,10 +129,10 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         return new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
     }
 
-    /// <summary>Finds a certificate for a running node whose certificate is not valid now, for example because its clock was corrected.</summary>
-    /// <param name="store">The state of the running manager part, or null.</param>
-    /// <param name="cancellationToken">Cancels the call of an external authority.</param>
-    /// <returns>The stored certificate, or one that this manager has issued itself. Null if there is none.</returns>
+    /// <summary>Finds a replacement when a running node's certificate becomes invalid, for example after a clock correction.</summary>
+    /// <param name="store">The local manager's state, or null if it is not running.</param>
+    /// <param name="cancellationToken">Cancels any request to an external CA.</param>
+    /// <returns>The stored certificate, one issued by this manager, or null if neither is available.</returns>
     public async Task<NodeCredentials?> FindValidAsync(StoreView? store, CancellationToken cancellationToken)
     {
         if (Dependencies.Identity.Load(null) is { } saved && IsValidNow(saved))
@@ -149,7 +148,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         return null;
     }
 
-    // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.
+    // Clean up after a failed first start so that the next one joins from scratch. The leader removes the orphaned node later.
     public void DeleteIdentity()
     {
         try
@@ -162,7 +161,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         }
     }
 
-    // Delete the certificate last, because it identifies the cluster to which the remaining data belong.
+    // Delete the certificate last, because it identifies which cluster any remaining data belongs to.
     public async Task DeleteClusterStateAsync()
     {
         IReadOnlyList<StoredTask> tasks = await Dependencies.Tasks.LoadAsync(CancellationToken.None);
@@ -180,7 +179,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         context.ForgetCluster();
     }
 
-    // The agent has stopped the tasks. Their containers would stay, because the next cluster does not know them.
+    // Remove the stopped tasks' containers, which would otherwise leak because the next cluster doesn't know about them.
     private async Task RemoveWorkAsync(IReadOnlyList<IExecutor> executors)
     {
         using var limit = new CancellationTokenSource(RemovalTimeout, context.Time);
@@ -212,7 +211,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         }
         catch (SwarmException)
         {
-            // On a locked manager, the lost keys also encrypt the private key of the node. The start reports the first of these errors.
+            // On a locked manager, the lost keys also encrypt the node's private key. Let startup report the first error.
             return false;
         }
     }

@@ -10,30 +10,30 @@ using Swarm.Manager.Internal;
 namespace Swarm.Hosting.Life;
 
 /// <summary>
-/// Lets a peer wait at its stop until the leader has given its vote to another node. The node only announces its stop: the leader decides
-/// each change. Used only in the node's mailbox.
+/// Delays a peer's shutdown until the leader has reassigned its vote. The node only announces that it is stopping, and the leader makes all
+/// membership changes. Use only on the node's mailbox.
 /// </summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="manager">The manager part of the node.</param>
-/// <param name="agent">The agent of the node.</param>
+/// <param name="context">The node context.</param>
+/// <param name="manager">Runs the local manager.</param>
+/// <param name="agent">Runs the node's agent.</param>
 internal sealed class Handover(NodeContext context, ManagerRunner manager, AgentRunner agent)
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(2);
 
-    // It is longer than a change of leader.
+    // Longer than a leader election.
     private static readonly TimeSpan MaxTimeWithoutLeader = TimeSpan.FromSeconds(3);
 
-    // A promotion that ends halfway loses the state, or the quorum.
+    // Extra time to finish a promotion, since interrupting one can lose cluster state or quorum.
     private static readonly TimeSpan PromotionTime = TimeSpan.FromSeconds(5);
 
     private long? _started;
     private Task _beginning = Task.CompletedTask;
 
-    /// <summary>Gets whether the stop of the node was announced.</summary>
+    /// <summary>Gets whether the node has announced its shutdown.</summary>
     public bool HasBegun => _started is not null;
 
-    /// <summary>Announces the stop, and begins the handover. The application can still use the node. Further calls do nothing.</summary>
+    /// <summary>Announces shutdown and begins the handover. The node remains usable, and subsequent calls have no effect.</summary>
     public void Begin()
     {
         if (HasBegun || !context.Membership.HandsOverVotes || !context.StopsTasks || agent.Agent is not { } running)
@@ -54,8 +54,10 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         _beginning = manager.TransferLeadershipAsync();
     }
 
-    /// <summary>Waits until this node has no vote or can keep it, or until the timeout has passed since <see cref="Begin"/>.</summary>
-    /// <remarks>A successor that has joined by then gets some more time.</remarks>
+    /// <summary>
+    /// Waits until this node's vote has been handed over or need not be, or until the timeout measured from <see cref="Begin"/> expires.
+    /// </summary>
+    /// <remarks>The timeout is extended if a successor has already joined.</remarks>
     public async Task WaitAsync()
     {
         await _beginning;
@@ -72,8 +74,10 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         }
     }
 
-    /// <summary>Removes an ephemeral node from its cluster, after its parts have stopped. The leader rejects this while the node has a vote.</summary>
-    /// <param name="others">The calls to the other managers. Null if there are none.</param>
+    /// <summary>
+    /// Removes an ephemeral node from its cluster after its components have stopped. The leader refuses while the node is still a voter.
+    /// </summary>
+    /// <param name="others">The invoker for calling other managers, or null if there are none.</param>
     /// <returns>True if the node no longer belongs to the cluster.</returns>
     public async Task<bool> TryRemoveNodeAsync(Grpc.Core.CallInvoker? others)
     {
@@ -95,7 +99,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         }
     }
 
-    // The last ephemeral manager waits, too: the platform may be starting a new host, which then gets the state.
+    // Even the last ephemeral manager waits, because the platform may be starting a host that can take over the state.
     private bool MustWait()
     {
         if (context.Options.WantedManagers is not { } wanted || manager.Consensus is null)

@@ -8,28 +8,30 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Life;
 
 /// <summary>
-/// The part of <see cref="NodeLifeMachine"/> that exists once for each stay in a cluster. It decides when the manager part starts and stops,
-/// and when its data is deleted. This depends on the role in the certificate, the membership in the Raft group and earlier failures.
+/// Decides when to start and stop the local manager and delete its data, based on the certificate's role, Raft membership and past
+/// failures. <see cref="NodeLifeMachine"/> creates an instance each time the node enters a cluster.
 /// </summary>
-/// <param name="role">The role in the certificate of the node.</param>
-/// <param name="hasData">True if the node has data of a manager.</param>
-/// <param name="requestsNewLog">True if the leader selects the managers. A manager whose log is unusable then requests its demotion.</param>
+/// <param name="role">The role in the node's certificate.</param>
+/// <param name="hasData">Whether the node has stored manager data.</param>
+/// <param name="requestsNewLog">
+/// Whether a manager with an unusable log requests its own demotion. Set when the leader selects the managers.
+/// </param>
 /// <param name="outputs">Receives the actions to execute, in order.</param>
 internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool requestsNewLog, List<NodeLifeOutput> outputs)
 {
-    /// <summary>The time that a removed member waits for its next certificate. It was probably demoted.</summary>
+    /// <summary>How long a member removed from the Raft group waits for a new certificate, since it was probably demoted.</summary>
     public static readonly TimeSpan RoleWait = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The time in which another manager can accept a node that one manager calls removed. That manager may have formed a new cluster alone,
-    /// while the others still elect their leader.
+    /// How long to wait for another manager to accept the node after one reports it as removed. That manager may have formed a new cluster
+    /// by itself while the others are still electing a leader.
     /// </summary>
     public static readonly TimeSpan RemovalWait = TimeSpan.FromSeconds(30);
 
     /// <summary>The delay before each request for a new log.</summary>
     public static readonly TimeSpan NewLogDelay = TimeSpan.FromSeconds(5);
 
-    // Each further failure doubles the delay.
+    // Doubles with each consecutive failure.
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
@@ -50,7 +52,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         CancellingStart,
         Running,
 
-        // The manager part exists, but its log failed or its member was removed.
+        // The manager is still up, but its log failed or it was removed from the Raft group.
         MustStop,
         Stopping,
         DeletingData,
@@ -61,29 +63,29 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         None,
         Usable,
 
-        // No start can succeed. The manager gets a new log after a demotion.
+        // The manager cannot start with this log, and must be demoted to get a new one.
         Damaged,
 
-        // The Raft id in the data cannot be used again.
+        // The stored Raft ID cannot be reused.
         OfRemovedMember,
     }
 
-    /// <summary>Gets the role in the certificate of the node.</summary>
+    /// <summary>Gets the role in the node's certificate.</summary>
     public NodeRole Role { get; private set; } = role;
 
-    /// <summary>Gets whether the managers removed the complete node from the cluster, and not only its manager.</summary>
+    /// <summary>Gets whether the node was removed from the cluster, not just from the Raft group.</summary>
     public bool IsNodeRemoved => RemovalIsCertainAt is not null;
 
-    /// <summary>Gets the time from which the removal of the node counts as the decision of its cluster. Null if it was not removed.</summary>
+    /// <summary>Gets when the node's removal is considered confirmed, or null if it was not removed.</summary>
     public DateTimeOffset? RemovalIsCertainAt { get; private set; }
 
-    /// <summary>Gets whether the first start of the manager part has ended, with any result.</summary>
+    /// <summary>Gets whether the first attempt to start the manager has completed, successfully or not.</summary>
     public bool HasTried { get; private set; }
 
-    /// <summary>Gets the time of the next step. Null if no step waits for a time.</summary>
+    /// <summary>Gets when the next step is due, or null if none is scheduled.</summary>
     public DateTimeOffset? NextDue { get; private set; }
 
-    /// <summary>Gets whether there is no manager part, and no work in progress for it.</summary>
+    /// <summary>Gets whether the manager is stopped, with no operation in progress.</summary>
     public bool IsOff => _activity == Activity.Off;
 
     /// <summary>Gets whether the node can leave without a demotion: it is a worker, or it was removed.</summary>
@@ -107,19 +109,21 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         }
     }
 
-    /// <summary>Gets whether the node is a manager, and was not removed from the Raft group.</summary>
+    /// <summary>
+    /// Gets whether the manager should be running: the node has the manager role and has not been removed from the Raft group.
+    /// </summary>
     public bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
 
     /// <summary>
-    /// Gets whether a manager can never continue with its log: it contradicts the leader, or no start could repair it. The next start
-    /// repairs lost entries, and other failures of the disk can end, for example if it was full.
+    /// Checks whether the log is permanently unusable because it conflicts with the leader's or is corrupt beyond repair. Lost entries are
+    /// repaired on the next start, and other failures, such as a full disk, may be transient.
     /// </summary>
     public static bool NeedsNewLog(Exception failure) =>
         (failure is SwarmException ? failure.InnerException : failure)
             is RaftStateException { HasLostEntries: false }
                 or LogCorruptedException;
 
-    /// <summary>Processes an event of the manager part, of the certificate or of the agent. Ignores other inputs.</summary>
+    /// <summary>Handles manager, certificate and agent events, and ignores other inputs.</summary>
     public void Process(NodeLifeInput input, DateTimeOffset now)
     {
         switch (input)
@@ -151,7 +155,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
                 Role = renewed.Role;
                 break;
             case NodeLifeInput.SessionOpened:
-                // A manager accepted this node, so an earlier rejection was not the decision of the cluster.
+                // A manager accepted this node, so any earlier rejection was not authoritative.
                 RemovalIsCertainAt = null;
                 break;
             case NodeLifeInput.NodeRejected:
@@ -175,7 +179,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
                 Stop();
                 break;
             case Activity.Off when !MustWork && _data == Data.None:
-                // After a promotion, a worker does not wait any longer.
+                // Clear the backoff, so that the manager starts immediately if this worker is promoted.
                 _nextStart = now;
                 break;
             case Activity.Off when !MustWork && now < _nextDeletion:
@@ -201,7 +205,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         }
     }
 
-    /// <summary>Stops the manager part if it exists. A start must already be cancelled.</summary>
+    /// <summary>Stops the manager if it is running. Any pending start must already have been canceled.</summary>
     public void Stop()
     {
         if (_activity is Activity.Running or Activity.MustStop)
@@ -221,7 +225,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         }
     }
 
-    /// <summary>The manager part could not start. The next attempt follows after a delay, except after a cancellation.</summary>
+    /// <summary>Handles a failed manager start, scheduling a delayed retry unless it was canceled.</summary>
     public void OnStartFailed(Exception error, DateTimeOffset now)
     {
         _activity = Activity.Off;
@@ -255,7 +259,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         _activity = _activity == Activity.Running ? Activity.MustStop : _activity;
         if (withNode)
         {
-            // A majority of the other members has said so.
+            // Already confirmed by a majority of the other members.
             OnNodeRemoved(now);
         }
         else
@@ -285,7 +289,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         _nextStart = now;
         outputs.Add(new NodeLifeOutput.ManagerEnded(IsWorker: Role != NodeRole.Manager));
 
-        // A removed member was probably demoted. Its next certificate shows whether it must join again.
+        // The member was probably demoted. The renewed certificate's role shows whether it should rejoin.
         if (Role == NodeRole.Manager && !IsNodeRemoved)
         {
             _nextStart = now + RoleWait;
@@ -293,7 +297,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
         }
     }
 
-    // Returns null if a start cannot help.
+    // Returns null if retrying cannot help.
     private TimeSpan? DelayNextStart(Exception failure, DateTimeOffset now)
     {
         if (NeedsNewLog(failure))
@@ -303,7 +307,7 @@ internal sealed class ManagerLifeMachine(NodeRole role, bool hasData, bool reque
             return null;
         }
 
-        // A manager that worked for a long time starts again quickly. If a disk stays full, each start fails soon.
+        // Reset the backoff only after a long run, since a persistent problem such as a full disk fails soon after each start.
         _failures = now - _runningSince > MaxRetryDelay ? 0 : _failures;
         _runningSince = null;
         _failures++;

@@ -9,15 +9,15 @@ using Swarm.Raft.Storage;
 namespace Swarm.Hosting.Life;
 
 /// <summary>
-/// Decides how a node enters its cluster, when its agent and its manager part start and stop, and how the node leaves. The agent of a node
-/// that was in the cluster before never waits for the manager part. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Controls a node's lifecycle: entering a cluster, starting and stopping the agent and manager, and leaving. On a returning node, the
+/// agent never waits for the manager. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
-/// <param name="startTimeout">The maximum time that a start waits for the manager part while the agent is already running.</param>
+/// <param name="startTimeout">How long startup waits for the manager once the agent is running.</param>
 internal sealed class NodeLifeMachine(TimeSpan startTimeout)
 {
     /// <summary>
-    /// The time for which managers must reject a node as a copy. After a crash, a manager can still report the session of the former program.
-    /// The node is then DOWN in a shorter time, and the managers accept it.
+    /// How long rejections must persist before the node concludes that it is a duplicate. After a crash, a manager may still report the old
+    /// process's session, but within this time the node is marked DOWN and accepted again.
     /// </summary>
     public static readonly TimeSpan CopyWait = TimeSpan.FromMinutes(1);
 
@@ -28,25 +28,25 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     private DateTimeOffset? _startDeadline;
     private Ending? _ending;
 
-    // The call that waits for its result. It is never Stop: a permanent stop interrupts the other calls, and is a part of the ending.
+    // The pending user request. Never Stop, which interrupts other requests and is tracked in _ending.
     private UserCall _call;
     private LeaveStep _leave;
 
-    // The state that the node reports while it is in no cluster.
+    // The state to report while the node is not in a cluster.
     private SwarmNodeState _outside;
 
-    // Null while the node is in no cluster.
+    // Null while the node is not in a cluster.
     private ManagerLifeMachine? _manager;
     private IdentityOrigin _origin;
 
-    // Whether the cluster uses the node: its agent or its manager part was running, or the other managers accepted it.
+    // Whether the node has taken part in the cluster: its agent or manager has run, or the other managers accepted it.
     private bool _isUsed;
 
-    // Whether the node had a session since the user started it, or since it joined as a new node.
+    // Whether the node has had a session since it was started or joined as a new node.
     private bool _hadSession;
     private DateTimeOffset? _copySince;
 
-    // The stages in their order. After Closing, the node is Closed again, or Stopped permanently.
+    // In lifecycle order. Closing leads back to Closed, or permanently to Stopped.
     private enum Stage
     {
         Closed,
@@ -57,18 +57,18 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         Stopped,
     }
 
-    // Has a meaning only during the call Leave.
+    // Only meaningful during a Leave request.
     private enum LeaveStep
     {
         RequestDemotion,
         WaitForDemotion,
 
-        // The demotion stops the manager part, which can still have the response to the request. So an error no longer means a rejection.
+        // Demotion may stop the local manager before it returns the response, so an error no longer implies rejection.
         Demoted,
         Force,
     }
 
-    /// <summary>Gets the relation between the node and its cluster.</summary>
+    /// <summary>Gets the node's cluster membership state.</summary>
     public SwarmNodeState State
     {
         get
@@ -92,7 +92,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         }
     }
 
-    /// <summary>Gets the phase of the node's parts.</summary>
+    /// <summary>Gets the node's lifecycle phase.</summary>
     public SwarmNodePhase Phase { get; private set; }
 
     /// <summary>Gets whether the node can load its identity, or create or join a cluster now.</summary>
@@ -101,14 +101,14 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     /// <summary>Gets whether the node was stopped permanently.</summary>
     public bool IsStopped => _stage == Stage.Stopped;
 
-    /// <summary>Gets whether the node is stopping because it left its cluster, or was rejected as a copy.</summary>
+    /// <summary>Gets whether the node is stopping because it left its cluster or was rejected as a duplicate.</summary>
     public bool WillNotReturn => _ending is { DeletesState: true } or { EndsTasks: true, IsFinal: false };
 
-    /// <summary>Gets the time of the next <see cref="NodeLifeInput.Ticked"/>. Null if no timer is needed.</summary>
+    /// <summary>Gets when the next <see cref="NodeLifeInput.Ticked"/> is due, or null if no timer is needed.</summary>
     public DateTimeOffset? NextDue => _ending is null ? Earlier(Earlier(_startDeadline, JoinsAgainAt), _manager?.NextDue) : null;
 
-    // An operator who removes a running node wants it to stay away. A program that starts again must find its cluster. So must an
-    // ephemeral node after a partition.
+    // A running node that an operator removed should stay out, but a restarted process must rejoin, as must an ephemeral node after a
+    // partition.
     private DateTimeOffset? JoinsAgainAt =>
         _enter.JoinsAgain && (!_hadSession || _enter.IsEphemeral) && !IsLeaving ? _manager?.RemovalIsCertainAt : null;
 
@@ -254,7 +254,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         }
     }
 
-    // Starts and stops the parts of a node that is in a cluster and stays there.
+    // Starts and stops components while the node is in a cluster and not shutting down.
     private void Advance(ManagerLifeMachine manager, DateTimeOffset now)
     {
         if (now >= JoinsAgainAt)
@@ -266,7 +266,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         manager.Advance(now);
         bool waitsForManager = manager.Role == NodeRole.Manager && !manager.HasTried;
 
-        // A new manager has no tasks yet. If the other managers reject it, nothing of it must be left in the cluster.
+        // Hold back a new manager's agent, which has no tasks yet, so that a rejected manager leaves no trace in the cluster.
         if (_agent == PartState.Off && (!IsNew || _isUsed || !waitsForManager))
         {
             _agent = PartState.Starting;
@@ -296,7 +296,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         }
     }
 
-    // Stops the agent first, so that it can still report to the manager part of this node.
+    // Stop the agent first, so that it can still report to the local manager.
     private void AdvanceEnding(Ending ending)
     {
         if (_agent == PartState.On)
@@ -353,8 +353,8 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         }
     }
 
-    // The node was promoted, but the other managers have not accepted it. Or its log failed. Its tasks continue, and its next certificate
-    // can have another role.
+    // A promoted node that the other managers haven't accepted, or whose log failed, keeps running its tasks. Its next certificate may have
+    // a different role.
     private bool CanContinueAfter(NodeLifeInput.ManagerFailed failed)
     {
         bool isLogFailure =
@@ -430,7 +430,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         _ending = null;
         if (ending.EntersAgain && !ending.IsFinal && error is null)
         {
-            // A start that has not ended continues to wait.
+            // A pending Enter request keeps waiting.
             _outputs.Add(new NodeLifeOutput.ResetOptions());
             Load(_enter with { Otherwise = ending.DeletesState ? EntryKind.Join : EntryKind.None, ForcesNewCluster = false });
             return;
@@ -479,11 +479,11 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
             { Error: null } => _manager.State,
             { IsFailure: true } => IsNew && !_isUsed ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
 
-            // The start was cancelled, but the node still has its identity. So the user must be able to unlock it again, or to let it leave.
+            // Startup was canceled but the node kept its identity, so the user must still be able to unlock it or leave.
             _ => _outside == SwarmNodeState.Locked ? SwarmNodeState.Locked : SwarmNodeState.Failed,
         };
 
-    // The first reason for the end stays. A later call can only add that the tasks end, too.
+    // The first shutdown reason wins. Later calls can only escalate to stopping the tasks too.
     private Ending End(Exception? error, bool endsTasks = false, bool deletesState = false)
     {
         if (_ending is null)
@@ -507,29 +507,29 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     private void Reject(UserCall call, string reason) =>
         _outputs.Add(new NodeLifeOutput.CallEnded(call, new SwarmException(SwarmErrorCode.FailedPrecondition, reason)));
 
-    /// <summary>The end of a stay in a cluster: all parts stop, then everything is closed.</summary>
-    /// <param name="Error">The reason if the start failed or was cancelled.</param>
-    /// <param name="EndsTasks">Whether the tasks of the node stop.</param>
+    /// <summary>A shutdown in progress, which stops all components and then closes the cluster resources.</summary>
+    /// <param name="Error">The error, if startup failed or was canceled.</param>
+    /// <param name="EndsTasks">Whether to stop the node's tasks.</param>
     /// <param name="DeletesState">Whether the node leaves its cluster.</param>
     /// <param name="IsFinal">Whether the node stops permanently.</param>
     private sealed record Ending(Exception? Error, bool EndsTasks, bool DeletesState, bool IsFinal = false)
     {
-        /// <summary>Gets whether the node enters its cluster again by itself.</summary>
+        /// <summary>Gets whether the node automatically reenters its cluster afterward.</summary>
         public bool EntersAgain { get; init; }
 
         public bool IsFailure => Error is not (null or OperationCanceledException);
     }
 }
 
-/// <summary>The state of a part of a node: its agent or its manager part.</summary>
+/// <summary>The state of a node component (the agent or the manager).</summary>
 internal enum PartState
 {
-    /// <summary>The part does not exist.</summary>
+    /// <summary>The component is not running.</summary>
     Off,
 
     Starting,
 
-    /// <summary>The part is running.</summary>
+    /// <summary>The component is running.</summary>
     On,
 
     Stopping,

@@ -1,85 +1,85 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Life;
 
-/// <summary>An output of <see cref="NodeLifeMachine"/>. <see cref="NodeLifeRunner"/> executes it.</summary>
+/// <summary>An action that <see cref="NodeLifeMachine"/> emits for <see cref="NodeLifeRunner"/> to execute.</summary>
 internal abstract record NodeLifeOutput
 {
-    /// <summary>Load the identity of the node. Ends with Entered, NoIdentity or EntryFailed.</summary>
+    /// <summary>Load the node's identity. Completes with Entered, NoIdentity or EntryFailed.</summary>
     internal sealed record LoadIdentity : NodeLifeOutput;
 
-    /// <summary>Create or join a cluster. Ends with Entered or EntryFailed.</summary>
+    /// <summary>Create or join a cluster. Completes with Entered or EntryFailed.</summary>
     internal sealed record CreateIdentity(EntryKind Kind) : NodeLifeOutput;
 
-    /// <summary>Start to renew the certificate in time. <see cref="Close"/> ends this.</summary>
+    /// <summary>Start automatic certificate renewal, which runs until <see cref="Close"/>.</summary>
     internal sealed record StartRenewal : NodeLifeOutput;
 
-    /// <summary>Renew the certificate now. Its role shows whether the node must be a manager.</summary>
+    /// <summary>Renew the certificate now, to learn whether the node should still be a manager.</summary>
     internal sealed record RenewCertificate : NodeLifeOutput;
 
-    /// <summary>Start the agent. Ends with AgentStarted or AgentFailed.</summary>
-    /// <param name="IsAlone">True if this start makes the node the only manager, so that the known managers belong to another cluster.</param>
+    /// <summary>Start the agent. Completes with AgentStarted or AgentFailed.</summary>
+    /// <param name="IsAlone">True if this start makes the node the only manager, so previously known managers must be ignored.</param>
     internal sealed record StartAgent(bool IsAlone) : NodeLifeOutput;
 
-    /// <summary>Stop the agent. Ends with AgentStopped.</summary>
+    /// <summary>Stop the agent. Completes with AgentStopped.</summary>
     internal sealed record StopAgent(bool EndTasks) : NodeLifeOutput;
 
-    /// <summary>Start the manager part. Ends with ManagerStarted or ManagerFailed.</summary>
+    /// <summary>Start the local manager. Completes with ManagerStarted or ManagerFailed.</summary>
     internal sealed record StartManager : NodeLifeOutput;
 
-    /// <summary>Cancel the start of the manager part. The start still ends with ManagerStarted or ManagerFailed.</summary>
+    /// <summary>Cancel manager startup, which still completes with ManagerStarted or ManagerFailed.</summary>
     internal sealed record CancelManagerStart : NodeLifeOutput;
 
-    /// <summary>Stop the manager part. Ends with ManagerStopped.</summary>
+    /// <summary>Stop the local manager. Completes with ManagerStopped.</summary>
     internal sealed record StopManager : NodeLifeOutput;
 
-    /// <summary>Delete the log and the keys of the manager. Ends with ManagerDataDeleted.</summary>
+    /// <summary>Delete the manager's log and keys. Completes with ManagerDataDeleted.</summary>
     internal sealed record DeleteManagerData : NodeLifeOutput;
 
-    /// <summary>Request the demotion of this manager. Ends with DemotionFailed, or with a renewed certificate.</summary>
+    /// <summary>Request this manager's demotion. Completes with DemotionFailed or a renewed certificate.</summary>
     internal sealed record Demote : NodeLifeOutput;
 
     /// <summary>
-    /// Request the demotion of this manager, because its log is unusable. Only a leader can accept this, so the log is deleted only if the
-    /// cluster works without it. Ends with NewLogRejected, or with a renewed certificate.
+    /// Request demotion because this manager's log is unusable. Only a leader can accept, so the log is deleted only if the cluster works
+    /// without it. Completes with NewLogRejected or a renewed certificate.
     /// </summary>
     internal sealed record RequestNewLog : NodeLifeOutput;
 
-    /// <summary>Report that the request for a new log has failed. It is repeated.</summary>
+    /// <summary>Report that the request for a new log failed and will be retried.</summary>
     internal sealed record NewLogRejected(Exception Error) : NodeLifeOutput;
 
-    /// <summary>Cancel all starts, renewals and searches, because the node stops or leaves.</summary>
+    /// <summary>Cancel all pending starts, renewals and discovery because the node is stopping or leaving.</summary>
     internal sealed record CancelAll : NodeLifeOutput;
 
-    /// <summary>Delete the new identity of the node, because the cluster never used it.</summary>
+    /// <summary>Delete the node's new identity, which the cluster never used.</summary>
     internal sealed record DeleteIdentity : NodeLifeOutput;
 
-    /// <summary>Close everything that belongs to the cluster. Ends with Closed.</summary>
-    /// <param name="DeletesState">True to delete the state of the cluster after that.</param>
+    /// <summary>Close all cluster resources. Completes with Closed.</summary>
+    /// <param name="DeletesState">True to delete the local cluster state afterward.</param>
     internal sealed record Close(bool DeletesState) : NodeLifeOutput;
 
-    /// <summary>Use the addresses and the peers of the options again, because the node enters its cluster again.</summary>
+    /// <summary>Revert to the configured addresses and peers before reentering the cluster.</summary>
     internal sealed record ResetOptions : NodeLifeOutput;
 
-    /// <summary>Report that the node stops its parts without a call of the user.</summary>
-    /// <param name="Reason">The reason, with what happens next or what to do.</param>
+    /// <summary>Report that the node is stopping its components without a user request.</summary>
+    /// <param name="Reason">The reason, including what happens next or what to do.</param>
     internal sealed record Interrupted(string Reason) : NodeLifeOutput;
 
-    /// <summary>Report the result of a call to the user.</summary>
-    /// <param name="Error">The error. Null after success.</param>
+    /// <summary>Complete a pending user request.</summary>
+    /// <param name="Error">The error, or null on success.</param>
     internal sealed record CallEnded(UserCall Call, Exception? Error) : NodeLifeOutput;
 
-    /// <summary>Report that the manager part works.</summary>
-    /// <param name="IsNews">True if the node is already running, so that this must be logged.</param>
+    /// <summary>Report that the local manager is running.</summary>
+    /// <param name="IsNews">True if the manager started after node startup, which should be logged.</param>
     internal sealed record ManagerWorks(bool IsNews) : NodeLifeOutput;
 
-    /// <summary>Report that the manager part does not work. The node continues as a worker.</summary>
+    /// <summary>Report that the local manager failed. The node continues as a worker.</summary>
     /// <param name="Error">The reason.</param>
-    /// <param name="RetryDelay">The delay until the next attempt. Null if the manager needs a new log.</param>
-    /// <param name="WasRunning">True if the manager part was running before.</param>
+    /// <param name="RetryDelay">The delay before the next attempt, or null if the manager needs a new log.</param>
+    /// <param name="WasRunning">True if the manager was running when it failed.</param>
     internal sealed record ManagerFailed(Exception Error, TimeSpan? RetryDelay, bool WasRunning) : NodeLifeOutput;
 
-    /// <summary>Report that the node no longer has data of a manager.</summary>
-    /// <param name="IsWorker">True if the node is a worker now. False if it joins the managers again as a new member.</param>
+    /// <summary>Report that the node's manager data has been deleted.</summary>
+    /// <param name="IsWorker">True if the node is now a worker, or false if it will rejoin the Raft group as a new member.</param>
     internal sealed record ManagerEnded(bool IsWorker) : NodeLifeOutput;
 
     /// <summary>Report that the managers removed this manager from the Raft group.</summary>

@@ -11,8 +11,8 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Life;
 
 /// <summary>
-/// The I/O adapter of <see cref="NodeLifeMachine"/>. It starts and stops the parts of a node as the state machine decides, and reports the
-/// results. Used only in the node's mailbox, except the members that are marked as thread-safe.
+/// Starts and stops the node's components as directed by <see cref="NodeLifeMachine"/>, and feeds back the results. Use only on the node's
+/// mailbox, except for members marked thread-safe.
 /// </summary>
 internal sealed class NodeLifeRunner : IDisposable
 {
@@ -77,42 +77,42 @@ internal sealed class NodeLifeRunner : IDisposable
         Client = new SwarmClient(Router.ControlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
 
-    /// <summary>Gets the running manager part. Null if there is none. Thread-safe.</summary>
+    /// <summary>Gets the local manager, or null if it is not running. Thread-safe.</summary>
     public SwarmManager? Manager => _manager.Manager;
 
-    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
+    /// <summary>Gets the replicated log of the running or starting manager, or null if there is none.</summary>
     public ManagerConsensus? Consensus => _manager.Consensus;
 
-    /// <summary>Gets the agent. Null if there is none. Thread-safe.</summary>
+    /// <summary>Gets the agent, or null if there is none. Thread-safe.</summary>
     public SwarmAgent? Agent => _agent.Agent;
 
-    /// <summary>Gets the managers that the node knows. Their addresses are thread-safe.</summary>
+    /// <summary>Gets the known managers. Reading their addresses is thread-safe.</summary>
     public KnownManagers Managers => _managers;
 
-    /// <summary>Gets the object that measures the thread pool, the garbage collector and the disk of this host. Thread-safe.</summary>
+    /// <summary>Gets the monitor for this host's thread pool, garbage collector and disk. Thread-safe.</summary>
     public LoadMonitor Load { get; }
 
-    /// <summary>Gets the object that selects the manager for the calls of this host. Thread-safe.</summary>
+    /// <summary>Gets the router that picks a manager for this host's calls. Thread-safe.</summary>
     public ManagerRouter Router { get; }
 
-    /// <summary>Gets a client that calls the manager part, or another manager. Thread-safe.</summary>
+    /// <summary>Gets a client that calls the local manager or a remote one. Thread-safe.</summary>
     public SwarmClient Client { get; }
 
-    /// <summary>Gets or sets the action for each start of the manager part after the start of the node. It runs in the node's mailbox.</summary>
+    /// <summary>Gets or sets a callback that runs on the node's mailbox whenever the manager starts after node startup.</summary>
     public Action? OnPromoted { get; set; }
 
-    /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
+    /// <summary>Gets whether the node is configured to create a cluster, join one or do neither when it has none.</summary>
     public EntryKind ConfiguredEntry => _entry.Configured;
 
     /// <summary>Gets whether the node can create or join a cluster, or load its identity again.</summary>
     public bool CanEnter => _machine.CanEnter;
 
-    /// <summary>Gets the relation between the node and its cluster.</summary>
+    /// <summary>Gets the node's cluster membership state.</summary>
     public SwarmNodeState State => _machine.State;
 
-    /// <summary>Loads the identity of the node and starts its parts.</summary>
-    /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
-    /// <param name="cancellationToken">Cancels the start. Everything is stopped again.</param>
+    /// <summary>Loads the node's identity and starts its components.</summary>
+    /// <param name="otherwise">What to do if the node does not belong to a cluster yet.</param>
+    /// <param name="cancellationToken">Cancels startup and stops anything already started.</param>
     public Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
     {
         _context.Change(static state => state.WithoutProblems());
@@ -128,12 +128,14 @@ internal sealed class NodeLifeRunner : IDisposable
     }
 
     /// <summary>Leaves the cluster and deletes its state.</summary>
-    /// <param name="force">True to leave without a demotion.</param>
+    /// <param name="force">True to leave without being demoted first.</param>
     /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
     public Task LeaveAsync(bool force, CancellationToken cancellationToken) =>
         CallAsync(UserCall.Leave, new NodeLifeInput.Leave(force), cancellationToken);
 
-    /// <summary>Stops all parts. The node stays in its cluster, and can enter it again. Its tasks continue where possible.</summary>
+    /// <summary>
+    /// Stops all components without leaving the cluster, so that the node can reenter it. Tasks keep running where possible.
+    /// </summary>
     /// <exception cref="SwarmException">The node is not running.</exception>
     /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
     public Task PauseAsync() => CallAsync(UserCall.Pause, new NodeLifeInput.Pause(), CancellationToken.None);
@@ -156,9 +158,9 @@ internal sealed class NodeLifeRunner : IDisposable
         await CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
     }
 
-    /// <summary>Stops the tasks of the node, if it stops them with the host. The node continues to run. Does not throw.</summary>
-    /// <param name="limit">Ends the wait. Null means no limit.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <summary>Stops the node's tasks if they are set to stop with the host, leaving the node running. Does not throw.</summary>
+    /// <param name="limit">The maximum time to wait, or null for no limit.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
     public async Task DrainAsync(TimeSpan? limit, CancellationToken cancellationToken)
     {
         if (!_context.StopsTasks || _isStopping || _machine.Phase != SwarmNodePhase.Running || Agent is not { TaskCounts.Count: > 0 } agent)
@@ -178,12 +180,14 @@ internal sealed class NodeLifeRunner : IDisposable
         await ended.Task;
     }
 
-    /// <summary>Decides whether the tasks stop with the node. Thread-safe.</summary>
+    /// <summary>Sets whether tasks stop with the node. Thread-safe.</summary>
     public void SetStopsTasks(bool stopsTasks) =>
         _context.Change(state => state with { StopsTasks = stopsTasks, KeepsIrreplaceableTasks = !stopsTasks });
 
-    /// <summary>Stops the parts of the node after the first unexpected error. Thread-safe.</summary>
-    /// <remarks>The state of the part is unknown now. A node that stops is safer than a leader that works wrongly: the other nodes replace it.</remarks>
+    /// <summary>Stops the node's components on the first unhandled exception. Thread-safe.</summary>
+    /// <remarks>
+    /// The failed component is in an unknown state. Stopping and letting other nodes take over is safer than risking a misbehaving leader.
+    /// </remarks>
     public void OnUnhandledException(object? sender, MailboxExceptionEventArgs e)
     {
         HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
@@ -195,7 +199,7 @@ internal sealed class NodeLifeRunner : IDisposable
         }
     }
 
-    /// <summary>Releases the timer. Call it after the node has stopped, on any thread.</summary>
+    /// <summary>Releases the timer. May be called from any thread once the node has stopped.</summary>
     public void Dispose()
     {
         _stopping.Dispose();
@@ -214,7 +218,7 @@ internal sealed class NodeLifeRunner : IDisposable
         }
     }
 
-    // An output can cause a new input. The queue makes sure that all outputs of the previous input are executed first.
+    // Executing an output can raise a new input. Queue it so that the current input's outputs all run first.
     private void Step(NodeLifeInput input)
     {
         _inputs.Enqueue(input);
@@ -236,7 +240,7 @@ internal sealed class NodeLifeRunner : IDisposable
                 }
                 catch (Exception e)
                 {
-                    // Without this input, the start and the stop of the node would wait forever.
+                    // Otherwise, node startup and shutdown would hang.
                     HostingLog.StepFailed(_context.Logger, output.GetType().Name, e);
                     _inputs.Enqueue(new NodeLifeInput.Faulted(e));
                 }
@@ -257,7 +261,7 @@ internal sealed class NodeLifeRunner : IDisposable
         Step(new NodeLifeInput.ManagerAccepted());
     }
 
-    // While there was no leader, the backoff of the agent has grown. And the other managers that it knows may be off, or have moved.
+    // Point the agent at the local manager. Its backoff grew while there was no leader, and the other managers may be down or have moved.
     private void OnLeaderFound() => _agent.Agent?.ReportReadyManager(_address.Local);
 
     private void Execute(NodeLifeOutput output)
@@ -331,7 +335,7 @@ internal sealed class NodeLifeRunner : IDisposable
         }
     }
 
-    // Each operation ends with exactly one input, also after an unexpected error.
+    // Every operation produces exactly one input, even if it throws.
     private async Task RunAsync(Func<Task<NodeLifeInput>> operation, Func<Exception, NodeLifeInput> onError)
     {
         NodeLifeInput result;
@@ -373,7 +377,7 @@ internal sealed class NodeLifeRunner : IDisposable
             problem => _context.Change(state => state.WithRenewal(problem))
         )
         {
-            // The node that created the cluster has a file with the old root key. The log contains the new one.
+            // Delete the old root key file kept by the cluster's creator. The new key is in the log.
             RootReplacing = dependencies.Identity.RemoveRootKey,
             FindValid = cancel => _entry.FindValidAsync(Manager?.Writer.Committed, cancel),
             IsManagerInOwnLog = () => _manager.HasLeader && _manager.IsManagerInOwnLog,
@@ -511,7 +515,7 @@ internal sealed class NodeLifeRunner : IDisposable
         return new NodeLifeInput.Closed(error);
     }
 
-    // Stop all other parts, even if one part fails to stop. The user receives the first error.
+    // Keep stopping the other components if one fails, and report the first error.
     private async Task StopPartAsync(Func<Task> stop, NodeLifeInput stopped)
     {
         try
@@ -568,8 +572,8 @@ internal sealed class NodeLifeRunner : IDisposable
                 HostingLog.TakenOut(_context.Logger, nodeId);
                 break;
             case NodeLifeOutput.NodeRemoved:
-                // The agent continues to connect, because the information can come from a manager without a majority. The tasks of this
-                // node stop only when its managers request it.
+                // Keep the agent reconnecting, because the report may come from a manager without quorum. Tasks stop only when the managers
+                // request it.
                 HostingLog.Removed(_context.Logger, nodeId, clusterId);
                 break;
             default:
@@ -608,7 +612,7 @@ internal sealed class NodeLifeRunner : IDisposable
         }
     }
 
-    // No user waits for this start.
+    // Handles an automatic restart, which no caller is awaiting.
     private void OnEnteredAgain(Exception? error)
     {
         if (error is null && Manager is not null)

@@ -8,13 +8,12 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Sends the address of a manager to the leader if the manager started with a new address. The leader stores it in the cluster state. Used
-/// only in the node's mailbox.
+/// Tells the leader when a manager starts with a new address, so that it is recorded in the cluster state. Use only on the node's mailbox.
 /// </summary>
-/// <param name="context">The shared objects of the node.</param>
+/// <param name="context">The node context.</param>
 /// <param name="address">The addresses of this manager.</param>
-/// <param name="manager">The manager part.</param>
-/// <param name="consensus">The log of the manager part, with the known address.</param>
+/// <param name="manager">The local manager.</param>
+/// <param name="consensus">The manager's replicated log, which holds the recorded address.</param>
 internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress address, SwarmManager manager, ManagerConsensus consensus)
     : IAsyncDisposable
 {
@@ -26,7 +25,7 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
 
     private bool IsOutdated => consensus.Members.All.FirstOrDefault(m => m.RaftId == consensus.RaftId) is { } self && self.Addr != _address;
 
-    /// <summary>Announces the address if the log contains another one. Call this method after each change of the members.</summary>
+    /// <summary>Announces the address if it differs from the one in the log. Call after every membership change.</summary>
     public void Check()
     {
         if (_work.IsCompleted && !_stopping.IsCancellationRequested && IsOutdated)
@@ -50,7 +49,7 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
         {
             try
             {
-                // Wait before the first attempt, too. The log is still being read and may already contain the new address.
+                // Delay the first attempt too, because the log is still being replayed and may already contain the new address.
                 await Task.Delay(delay.Next(), context.Time, _stopping.Token);
                 if (!IsOutdated)
                 {

@@ -5,10 +5,10 @@ using Swarm.Manager;
 
 namespace Swarm.Hosting;
 
-/// <summary>The IP addresses of the nodes of a cluster, at most a second old. Thread-safe.</summary>
+/// <summary>Caches the IP addresses of the cluster's nodes for up to one second. Thread-safe.</summary>
 internal sealed class KnownAddresses(SwarmManager manager, TimeProvider time)
 {
-    // Each new connection asks, and a cluster can have thousands of nodes.
+    // Cached because every new connection is checked and a cluster can have thousands of nodes.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(1);
 
     private volatile Copy? _copy;

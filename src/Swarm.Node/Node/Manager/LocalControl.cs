@@ -8,9 +8,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Connects the application and the agent with the manager in the same process. The caller receives a copy of each response object.
-/// Requests are serialized, except <see cref="DirectRequests"/>. Permissions, limits, deadlines and errors work as on every
-/// in-memory network.
+/// Connects the application and the agent to the in-process manager. Responses are cloned, and requests other than
+/// <see cref="DirectRequests"/> are serialized. Permissions, limits, deadlines and errors behave as on any in-memory network.
 /// </summary>
 internal sealed class LocalControl : IAsyncDisposable
 {
@@ -28,7 +27,7 @@ internal sealed class LocalControl : IAsyncDisposable
 
     public CallInvoker Invoker => _connection.Invoker;
 
-    /// <summary>Opens a further connection, which has its own limit of open calls. Thread-safe.</summary>
+    /// <summary>Opens an additional connection with a separate concurrent call limit. Thread-safe.</summary>
     public IRpcConnection Connect(bool isVital) => (isVital ? _vital : _ordinary).Connector.Connect(Address, SwarmRoleNames.Manager);
 
     public async ValueTask DisposeAsync()

@@ -10,23 +10,22 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Opens the log of a manager. A manager creates the log, opens an existing log, or receives an empty log from the other managers when it
-/// joins them. Used only in the node's mailbox.
+/// Creates or opens a manager's log, or initializes an empty one by joining the other managers. Use only on the node's mailbox.
 /// </summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="keys">The keys of the log.</param>
+/// <param name="context">The node context.</param>
+/// <param name="keys">The log encryption keys.</param>
 /// <param name="address">The addresses of this manager.</param>
 /// <param name="managers">The other managers.</param>
 internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, ManagerAddress address, KnownManagers managers)
 {
-    /// <summary>The timeout for a call that joins the other managers.</summary>
+    /// <summary>The timeout for a single join request.</summary>
     public static readonly TimeSpan JoinCallTimeout = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan JoinDelay = TimeSpan.FromSeconds(1);
 
     private ManagerStateDirectory State => context.Dependencies.ManagerState;
 
-    /// <summary>Creates the log of a new cluster.</summary>
+    /// <summary>Creates the log for a new cluster.</summary>
     /// <exception cref="SwarmException">The directory contains the log of another cluster, or a disk operation failed.</exception>
     public ManagerDisk Create()
     {
@@ -55,9 +54,9 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         return State.CreateCluster(opened, node.Organization, member);
     }
 
-    /// <summary>Opens the existing log. If there is none, joins the other managers.</summary>
+    /// <summary>Opens the existing log, or joins the other managers if there is none.</summary>
     /// <param name="accepted">Called when the other managers have accepted this manager, or may have accepted it.</param>
-    /// <param name="isNewlyLocked">Called if the managers are locked, but the private key of this node was not encrypted until now.</param>
+    /// <param name="isNewlyLocked">Called if the managers are locked and this node's private key is not yet encrypted.</param>
     /// <param name="cancellationToken">Cancels the join.</param>
     /// <exception cref="SwarmException">The log cannot be used, or the other managers rejected this manager.</exception>
     public async Task<ManagerDisk> OpenAsync(Action accepted, Action isNewlyLocked, CancellationToken cancellationToken)
@@ -69,7 +68,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
                 ? (known, null, 0)
                 : await JoinAsync(accepted, cancellationToken);
 
-            // The keys of an earlier attempt have not encrypted anything. This also deletes them.
+            // Discard any keys from an earlier attempt, since nothing was encrypted with them.
             keys.Close();
             State.SaveJoinResponse(joined);
             accepted();
@@ -81,7 +80,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         ManagerKeys opened = keys.Open();
         if (context.ForcesNewCluster)
         {
-            // Do this only once. Later, the node can be demoted and become one of several managers again.
+            // Force only once, since the node may later be demoted and then rejoin other managers.
             context.ForcesNewCluster = false;
             ManagerDisk alone = State.ForceNewCluster(opened, address.Advertised) ?? throw CreateLogLostError();
             HostingLog.ForcedNewCluster(context.Logger);
@@ -159,8 +158,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
                         linked.Token
                     );
 
-                    // If there are SwarmKit managers, this manager already counts for the majority. So after a crash of this manager, there
-                    // may be no leader that could repeat the response. Save it before the temporary server stops, which can take some time.
+                    // SwarmKit managers already count this one toward quorum, so if it crashes there may be no leader to resend the
+                    // response. Save it before stopping the temporary server, which can be slow.
                     State.SaveJoinResponse(response.Joined);
                     return response;
                 }
@@ -189,8 +188,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         }
     }
 
-    // A manager that is still joining has not implemented these calls yet. A failed handshake says nothing about the other
-    // managers, because anyone can be listening at an old address.
+    // Unimplemented comes from a manager that is itself still joining. Unauthenticated is retried because anything could be listening at a
+    // stale address.
     private static bool IsTemporary(SwarmErrorCode code) =>
         code
             is SwarmErrorCode.Unavailable

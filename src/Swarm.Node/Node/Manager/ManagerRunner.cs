@@ -14,17 +14,19 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>Starts and stops the manager part of a node, and reports its events. Used only in the node's mailbox.</summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="keys">The keys of the log.</param>
+/// <summary>Starts and stops the local manager and relays its events. Use only on the node's mailbox.</summary>
+/// <param name="context">The node context.</param>
+/// <param name="keys">The log encryption keys.</param>
 /// <param name="address">The addresses of this manager.</param>
 /// <param name="managers">The other managers.</param>
-/// <param name="taskStarts">Measures how long tasks need to start.</param>
-/// <param name="accepted">Called in the node's mailbox when the other managers have accepted this one.</param>
-/// <param name="foundLeader">Called in the node's mailbox when the running manager part has a leader, after a time without one.</param>
-/// <param name="logFailed">Called in the node's mailbox when the log of the running manager part has failed.</param>
-/// <param name="removed">Called in the node's mailbox when the other managers have removed this one. True if they also removed the node.</param>
-/// <param name="foundCopy">Called in the node's mailbox when this manager is already running on another machine.</param>
+/// <param name="taskStarts">Measures task startup latency.</param>
+/// <param name="accepted">Called on the node's mailbox when the other managers accept this one.</param>
+/// <param name="foundLeader">Called on the node's mailbox when the running manager finds a leader after having none.</param>
+/// <param name="logFailed">Called on the node's mailbox when the running manager's log fails.</param>
+/// <param name="removed">
+/// Called on the node's mailbox when the other managers remove this one. The argument is true if they also removed the node.
+/// </param>
+/// <param name="foundCopy">Called on the node's mailbox when this manager is already running on another machine.</param>
 internal sealed class ManagerRunner(
     NodeContext context,
     NodeKeys keys,
@@ -38,7 +40,7 @@ internal sealed class ManagerRunner(
     Action foundCopy
 )
 {
-    /// <summary>The name of the setting for the address on which a manager listens.</summary>
+    /// <summary>The name of the manager's listen address setting.</summary>
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)";
 
     private const string Repairing =
@@ -46,7 +48,7 @@ internal sealed class ManagerRunner(
 
     private const ulong FirstManagerStream = 1000;
 
-    // If the successor has just ended, the other managers elect a leader as usual.
+    // Kept short in case the successor has just gone down. The other managers then hold a normal election.
     private static readonly TimeSpan TransferTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ManagerLogStore _logs = new(context, keys, address, managers);
@@ -54,26 +56,26 @@ internal sealed class ManagerRunner(
     private volatile StartedManager? _running;
     private ulong _starts;
 
-    // What the last manager part knew when it stopped.
+    // Whether the previous manager instance had seen its demotion when it stopped.
     private bool _wasDemoted;
 
-    /// <summary>Gets the manager part. Null if it is not running. Thread-safe.</summary>
+    /// <summary>Gets the local manager, or null if it is not running. Thread-safe.</summary>
     public SwarmManager? Manager => _running?.Manager;
 
-    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
+    /// <summary>Gets the replicated log of the running or starting manager, or null if there is none.</summary>
     public ManagerConsensus? Consensus => _part?.Consensus;
 
-    /// <summary>Gets the call invoker for the control API of the manager part. Null if it is not running. Thread-safe.</summary>
+    /// <summary>Gets the invoker for the local manager's control API, or null if it is not running. Thread-safe.</summary>
     public CallInvoker? ControlApi => _running?.Local.Invoker;
 
-    /// <summary>Gets whether the manager part can forward calls to the leader.</summary>
+    /// <summary>Gets whether the local manager can forward calls to the leader.</summary>
     public bool HasLeader =>
         _running is { Stopping.IsCancellationRequested: false } part
         && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader)
         && !IsDemoted;
 
     /// <summary>
-    /// Gets whether the manager part leaves, and this node knows other managers. The leader stops accepting the calls that it forwards some
+    /// Gets whether the local manager is being demoted and other managers are known. The leader starts rejecting its forwarded calls a few
     /// seconds before it learns of its removal. Thread-safe.
     /// </summary>
     public bool IsDemoted =>
@@ -81,23 +83,25 @@ internal sealed class ManagerRunner(
         && manager.Writer.Committed.Get<Node>(context.Credentials.Current?.NodeId ?? "")?.Spec?.DesiredRole == NodeRole.Worker
         && managers.Others.Count > 0;
 
-    /// <summary>Gets whether the log of the manager part says that this node must stay a manager.</summary>
+    /// <summary>Gets whether this node's desired role is still manager according to the local log.</summary>
     public bool IsManagerInOwnLog =>
         _running?.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Manager;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
-    /// <summary>Connects to the manager part without a network and without TLS. Null if it is not running. Thread-safe.</summary>
-    /// <param name="isVital">True if the calls must not need the thread pool. The application must not await them.</param>
+    /// <summary>Connects to the local manager without networking or TLS, or returns null if it is not running. Thread-safe.</summary>
+    /// <param name="isVital">
+    /// True to run calls on dedicated threads instead of the thread pool. Application code must not await them.
+    /// </param>
     public IRpcConnection? ConnectInProcess(bool isVital) => _running?.Local.Connect(isVital);
 
-    /// <summary>Starts the manager part, and waits until it has the cluster state.</summary>
-    /// <param name="bootstrap">The data of the cluster if this node created it. Null on other managers.</param>
+    /// <summary>Starts the local manager and waits until it has the cluster state.</summary>
+    /// <param name="bootstrap">The bootstrap data if this node created the cluster; otherwise, null.</param>
     /// <param name="isNewCluster">True if this start creates the cluster.</param>
-    /// <param name="stopping">Cancelled when the node stops.</param>
+    /// <param name="stopping">Canceled when the node stops.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
-    /// <exception cref="SwarmException">The manager part cannot start. Nothing of it is left.</exception>
-    /// <exception cref="OperationCanceledException">The start was cancelled, or the managers removed this manager.</exception>
+    /// <exception cref="SwarmException">The manager failed to start and has been cleaned up.</exception>
+    /// <exception cref="OperationCanceledException">Startup was canceled, or the other managers removed this one.</exception>
     public async Task StartAsync(
         ClusterBootstrap? bootstrap,
         bool isNewCluster,
@@ -144,7 +148,8 @@ internal sealed class ManagerRunner(
             await StopAsync();
             if (isNewCluster && !(isSaving && e is OperationCanceledException))
             {
-                // Nothing must remain of a cluster that could not start. After a cancellation, other nodes may already know its token.
+                // Delete a new cluster that failed to start. One that was saved and then canceled is kept, because other nodes may already
+                // have its token.
                 Dependencies.ManagerState.Remove();
                 if (isSaving)
                 {
@@ -161,7 +166,7 @@ internal sealed class ManagerRunner(
         part.PeerChecks = context.Membership.WatchOtherClustersAsync(part.Manager, part.Stopping);
     }
 
-    /// <summary>Lets another manager lead, if this one does. So nobody waits for an election after its stop.</summary>
+    /// <summary>Transfers leadership if this manager is the leader, so that nobody has to wait for an election after it stops.</summary>
     public async Task TransferLeadershipAsync()
     {
         if (_running is not { Stopping.IsCancellationRequested: false, Manager: { Writer.IsLeading: true } leader })
@@ -175,14 +180,15 @@ internal sealed class ManagerRunner(
         }
         catch (Exception e) when (e is SwarmException or TimeoutException)
         {
-            // This manager no longer leads, or stops as the leader.
+            // Either leadership has already moved, or this manager stops while still the leader.
         }
 
-        // This task ends in the mailbox of the node. The wait for a task of another mailbox would continue on the thread pool.
+        // This wrapper completes on the node's mailbox. Calling WaitAsync directly on another mailbox's task would continue on the thread
+        // pool.
         async Task TransferAsync() => await leader.Membership.TransferLeadershipAsync();
     }
 
-    /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
+    /// <summary>Stops the local manager. The agent and certificate renewal fail over to the other managers.</summary>
     public async Task StopAsync()
     {
         if (_part is not { } part)
@@ -205,7 +211,7 @@ internal sealed class ManagerRunner(
         IReadOnlyList<string> others = part.GetOthers(context.Current.NodeId);
         if (others.Count > 0)
         {
-            // This manager had the newest list of the managers.
+            // The local manager's member list is the most up to date.
             managers.Add(others);
         }
 
@@ -213,8 +219,8 @@ internal sealed class ManagerRunner(
     }
 
     /// <summary>
-    /// Finds out why the log must be kept, although this node is no longer a manager. Null if the group of this log has committed the demotion.
-    /// A certificate does not prove this: it can come from a manager that was forced to continue alone, and lacks acknowledged writes.
+    /// Returns why a former manager must keep its log, or null if the log's Raft group committed the demotion. A worker certificate is not
+    /// proof: it may come from a manager that forced a new cluster and lacks acknowledged writes.
     /// </summary>
     public async Task<string?> FindReasonToKeepLogAsync()
     {
@@ -254,7 +260,7 @@ internal sealed class ManagerRunner(
         }
     }
 
-    // Two members with one id could vote twice in a term. So a manager with a new address first calls itself at its former address.
+    // Two members with the same ID could vote twice in a term, so a manager with a new address first probes the old one for a duplicate.
     private async Task<bool> RunsElsewhereAsync(StartedManager part, CancellationToken cancellationToken)
     {
         string nodeId = context.Current.NodeId;
@@ -263,7 +269,7 @@ internal sealed class ManagerRunner(
             return false;
         }
 
-        // The original can have moved, too, before the copy of its log was made.
+        // Probe all known addresses, since the original may also have moved before its log was copied.
         IEnumerable<string> addresses = (await managers.FindAsync(isRequired: false, cancellationToken)).Prepend(former).Distinct();
         var probe = new ManagerProbe(context.CreateConnector(), context.Time);
         Task<bool>[] calls = [.. addresses.Select(at => probe.RespondsAsync(nodeId, at, cancellationToken))];
@@ -293,7 +299,7 @@ internal sealed class ManagerRunner(
             RemoteAddress = address.Listen,
             RemoteAddressSetting = RemoteAddressSetting,
 
-            // Usually, nobody ever connects to an application that is alone on its machine.
+            // A standalone, loopback-only node rarely receives a connection.
             StartsOnDemand =
                 !context.Membership.ExpectsOthers
                 && manager.Consensus.Members.All.Count == 1
@@ -326,7 +332,7 @@ internal sealed class ManagerRunner(
 
     private StartedManager Create(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
     {
-        // These random numbers identify requests. They must not repeat after this node becomes a manager again.
+        // Use a fresh random stream, because request IDs must not repeat if this node becomes a manager again.
         var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
         ManagerConsensus consensus = CreateConsensus(disk, random.NextUInt64(), stopping);
         var manager = new SwarmManager(
@@ -381,7 +387,7 @@ internal sealed class ManagerRunner(
         }
     }
 
-    // If the manager part is still starting, its start fails now and reports the reason.
+    // If the manager is still starting, StartAsync fails and reports the error instead.
     private void OnLogFailed(StartedManager part)
     {
         Exception reason = part.Consensus.Proposer.Failure!;
@@ -402,7 +408,7 @@ internal sealed class ManagerRunner(
         }
     }
 
-    // An event can arrive after the manager part has stopped.
+    // Drop events that arrive after the manager has stopped.
     private void Post(StartedManager part, Action<StartedManager> work) =>
         context.Mailbox.Post(() =>
         {
@@ -413,7 +419,7 @@ internal sealed class ManagerRunner(
         });
 }
 
-/// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
+/// <summary>Holds a started manager and its related components, and shuts them down in order. Use only on the node's mailbox.</summary>
 internal sealed class StartedManager(SwarmManager manager, ManagerConsensus consensus, LocalControl local, AddressAnnouncer announcer)
     : IAsyncDisposable
 {
@@ -425,38 +431,38 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
 
     public ManagerConsensus Consensus => consensus;
 
-    /// <summary>Gets or sets the server for other nodes. Null before it is started.</summary>
+    /// <summary>Gets or sets the server that other nodes connect to, or null until it is started.</summary>
     public IAsyncDisposable? Server { get; set; }
 
-    /// <summary>Gets or sets whether the manager part had a leader at the last change of the list of managers.</summary>
+    /// <summary>Gets or sets whether there was a leader at the last manager status change.</summary>
     public bool HadLeader { get; set; }
 
-    /// <summary>Gets the object that reports a new address of this manager.</summary>
+    /// <summary>Gets the announcer that reports this manager's address changes.</summary>
     public AddressAnnouncer Announcer => announcer;
 
-    /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
+    /// <summary>Gets or sets the proxy that introduces Docker Engines to each other, or null if none is needed.</summary>
     public WorkerIntroducer? Introducer { get; set; }
 
-    /// <summary>Gets or sets the work that looks for other clusters among the peers. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    /// <summary>Gets or sets the task that watches the peers for other clusters until <see cref="Stopping"/> is canceled.</summary>
     public Task PeerChecks { get; set; } = Task.CompletedTask;
 
-    /// <summary>Gets or sets the work that measures the start of tasks. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    /// <summary>Gets or sets the loop that measures task startup latency until <see cref="Stopping"/> is canceled.</summary>
     public Task Telemetry { get; set; } = Task.CompletedTask;
 
-    /// <summary>Gets a token that is cancelled when the manager part must stop, for any reason.</summary>
+    /// <summary>Gets a token that is canceled when the manager must stop for any reason.</summary>
     public CancellationToken Stopping => _stopping.Token;
 
-    /// <summary>Gets the error with which the log failed. Null if the log works, or if the manager was removed from the group.</summary>
+    /// <summary>Gets the log failure, or null if there was none. Removal from the Raft group is not a failure.</summary>
     public Exception? Failure { get; private set; }
 
-    /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
+    /// <summary>Gets the other managers' addresses from the local log.</summary>
     public IReadOnlyList<string> GetOthers(string nodeId)
     {
         RaftMemberTable members = consensus.Members;
         return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)];
     }
 
-    /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
+    /// <summary>Signals the manager to stop and cancels everything waiting on it.</summary>
     public void RequestStop(Exception? failure)
     {
         Failure ??= failure;
@@ -465,7 +471,7 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
 
     public async ValueTask DisposeAsync()
     {
-        // Stop each part, even if another part fails to stop.
+        // Always dispose the manager and its log, even if another component fails to stop.
         _stopping.Cancel();
         try
         {

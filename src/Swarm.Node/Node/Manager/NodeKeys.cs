@@ -6,17 +6,17 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The encryption keys of a manager's log. While managers are locked, they also encrypt the private key of the node. Used only in the
-/// node's mailbox, like all changes of the node's certificate. So a concurrent renewal cannot undo a change.
+/// Manages the keys that encrypt a manager's log and, while managers are locked, the node's private key. Use only on the node's mailbox,
+/// which also runs certificate changes, so that a concurrent renewal cannot undo an update.
 /// </summary>
-/// <param name="context">The shared objects of the node.</param>
-/// <param name="renewCertificate">Renews the certificate, because its private key was on disk without encryption.</param>
+/// <param name="context">The node context.</param>
+/// <param name="renewCertificate">Renews the certificate to replace a private key that was stored unencrypted.</param>
 internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(10);
     private ManagerKeys? _keys;
 
-    /// <summary>Opens the keys, or creates them. Does nothing if they are open.</summary>
+    /// <summary>Opens or creates the keys, unless they are already open.</summary>
     /// <exception cref="SwarmException">
     /// The manager is locked and the unlock key is missing or wrong, or the keys cannot be read.
     /// </exception>
@@ -32,7 +32,7 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
         return _keys;
     }
 
-    /// <summary>Closes the keys. The private key of the node is no longer encrypted when it is written.</summary>
+    /// <summary>Closes the keys. Later writes of the node's private key are unencrypted.</summary>
     public void Close()
     {
         context.Dependencies.Identity.Protector = null;
@@ -40,11 +40,9 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
         _keys = null;
     }
 
-    /// <summary>
-    /// Writes the private key of the node again after a change of the keys. If this fails, it tries again until the node stops.
-    /// </summary>
-    /// <param name="isNewlyLocked">True if the private key was on disk without encryption until now.</param>
-    /// <param name="cancellationToken">Cancelled when the node stops. The next start then writes the private key.</param>
+    /// <summary>Rewrites the node's private key after the encryption keys change, retrying on failure until the node stops.</summary>
+    /// <param name="isNewlyLocked">True if the private key was previously stored unencrypted.</param>
+    /// <param name="cancellationToken">Canceled when the node stops, in which case the key is rewritten on the next start.</param>
     public void Reprotect(bool isNewlyLocked, CancellationToken cancellationToken) =>
         context.Mailbox.Observe(ReprotectAsync(isNewlyLocked, cancellationToken));
 
@@ -79,8 +77,8 @@ internal sealed class NodeKeys(NodeContext context, Action renewCertificate)
     }
 
     /// <summary>
-    /// Deletes the keys and the log of the manager, because a worker must not keep any state of the cluster. Deletes the keys last: while
-    /// they exist, the next start repeats this.
+    /// Deletes the manager's log and keys, because a worker must not retain cluster state. The keys go last, so that an interrupted
+    /// deletion is retried on the next start.
     /// </summary>
     public void DeleteManagerData()
     {

@@ -9,7 +9,7 @@ namespace Swarm.Hosting;
 
 /// <summary>
 /// The retry policy that lets a node's calls ride out a leader election. Use <see cref="RetryAsync"/> for a single call, and the other
-/// members for a custom loop, such as a stream or a batching sender. Thread-safe, and safe to use in vital mailboxes.
+/// members for a custom loop, such as a stream or a batching sender. Thread-safe, and safe to use on dedicated-thread mailboxes.
 /// </summary>
 [Experimental("SWARM001")]
 public static class ManagerCalls
@@ -20,7 +20,9 @@ public static class ManagerCalls
     /// <summary>Gets how long to keep retrying before reporting an outage: 10 seconds, which is longer than an election.</summary>
     public static TimeSpan MaxOutage => TimeSpan.FromSeconds(10);
 
-    /// <summary>Converts the exception of a failed, canceled or disconnected call. Returns null for any other, which is a bug.</summary>
+    /// <summary>
+    /// Converts an exception from a failed, canceled or disconnected call. Returns null for other exceptions, which indicate a bug.
+    /// </summary>
     public static SwarmException? AsCallError(Exception error)
     {
         ArgumentNullException.ThrowIfNull(error);
@@ -68,7 +70,7 @@ public static class ManagerCalls
         ArgumentNullException.ThrowIfNull(call);
         ArgumentNullException.ThrowIfNull(time);
 
-        // A long poll can fail after a long time in which all was well. So the outage begins with the first failure.
+        // Time the outage from the first failure, because a long poll may have been healthy for a long time before failing.
         long? started = null;
         for (int failures = 1; ; failures++)
         {

@@ -5,7 +5,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-// How a host repeats its calls.
+// Retry and failover for calls to managers.
 internal sealed partial class ManagerRouter
 {
     private readonly Lock _gate = new();
@@ -14,7 +14,7 @@ internal sealed partial class ManagerRouter
 
     /// <summary>Calls any manager with retries, switching after each failure. Callers share a connection.</summary>
     /// <param name="call">The call. It must be idempotent.</param>
-    /// <param name="timeout">The timeout of one attempt.</param>
+    /// <param name="timeout">The per-attempt timeout.</param>
     /// <param name="cancellationToken">Cancels all attempts.</param>
     public Task<T> CallAsync<T>(Func<CallInvoker, CancellationToken, Task<T>> call, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -44,7 +44,7 @@ internal sealed partial class ManagerRouter
         }
     }
 
-    // Each second attempt uses the own manager also without a leader, because it can be the only one that runs.
+    // Every other attempt uses the local manager even if it has no leader, because it may be the only one running.
     private IRpcConnection GetShared()
     {
         lock (_gate)

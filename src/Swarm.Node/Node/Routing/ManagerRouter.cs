@@ -10,8 +10,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Selects the manager for each call of this host. The manager in this process comes first, because it needs no TLS and forwards calls to the
-/// leader. Without a leader, the other managers take turns. Thread-safe, and independent of the node's mailbox.
+/// Routes this host's calls to a manager. Prefers the in-process manager, which needs no TLS and forwards to the leader. If it has no
+/// leader, the others are tried round-robin. Thread-safe and independent of the node's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // CloseAsync disposes the connections.
 internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner own, ManagerAddress address, KnownManagers managers)
@@ -19,14 +19,17 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 {
     private volatile ClusterConnection? _others;
 
-    /// <summary>Gets the calls of the application to the control API. They fail while the node does not run.</summary>
+    /// <summary>Gets the invoker for the application's control API calls, which fail while the node is not running.</summary>
     public CallInvoker ControlApi => field ??= new RoutingCallInvoker((_, _) => SelectControlApi());
 
-    /// <summary>Gets the calls to the other managers, also while the node stops. Null if there are none.</summary>
+    /// <summary>Gets an invoker for the other managers, or null if there are none. Remains usable during shutdown.</summary>
     public CallInvoker? Others => managers.Others.Count > 0 ? _others?.Invoker : null;
 
     /// <summary>Gets the managers to call for a certificate.</summary>
-    /// <remarks>The manager of the current session is reachable. The other addresses can be old, or belong to former managers.</remarks>
+    /// <remarks>
+    /// Without a local route to the leader, prefers the current session's manager, which is known to be reachable. Other addresses may be
+    /// stale.
+    /// </remarks>
     public IReadOnlyList<string> ForCertificates =>
         !own.HasLeader && context.State.SessionManager is { Length: > 0 } manager && !(own.IsDemoted && address.IsOwn(manager))
             ? [manager]
@@ -34,7 +37,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 
     private IReadOnlyList<string> Candidates => own.HasLeader || managers.Others is not { Count: > 0 } others ? [address.Local] : others;
 
-    /// <summary>Allows calls to other managers, with the certificate of the node in its current cluster.</summary>
+    /// <summary>Enables calls to other managers using the node's current credentials.</summary>
     public void Open() => _others = new ClusterConnection(context.CreateConnector(), () => managers.Others);
 
     /// <summary>Closes the connections to other managers.</summary>
@@ -44,7 +47,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         await CloseSharedAsync(Volatile.Read(ref _shared));
     }
 
-    /// <summary>Creates the connector of the agent, which selects its managers by SwarmKit's rules.</summary>
+    /// <summary>Creates the connector for the agent, which picks managers using SwarmKit's rules.</summary>
     public IRpcConnector CreateAgentConnector() =>
         new AgentConnector(
             new OwnAddressConnector(
@@ -56,9 +59,9 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         );
 
     /// <summary>Connects to a manager that can reach the leader.</summary>
-    /// <param name="failures">The number of failed attempts. With several managers, another number selects another manager.</param>
-    /// <param name="isVital">True if the calls must not need the thread pool.</param>
-    /// <exception cref="SwarmException">Unavailable: the node has failed, or does not belong to a cluster now.</exception>
+    /// <param name="failures">The number of failed attempts, used to rotate through the managers.</param>
+    /// <param name="isVital">True if the calls must not depend on the thread pool.</param>
+    /// <exception cref="SwarmException">Unavailable: the node has failed or is not currently in a cluster.</exception>
     public IRpcConnection Connect(int failures, bool isVital)
     {
         if (context.State.UnhandledError.Length > 0)
@@ -71,7 +74,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
             throw new SwarmException(SwarmErrorCode.Unavailable, "the node does not belong to a cluster");
         }
 
-        // A call over TLS could not end the lease of the former process.
+        // A standalone manager must be called in-process, because a TLS call could not release the previous process's lease.
         bool isAlone = !context.Membership.ExpectsOthers && credentials.Role == NodeRole.Manager && managers.Others.Count == 0;
         if ((isAlone || own.HasLeader) && ConnectToOwn(isVital) is { } inProcess)
         {
@@ -88,8 +91,8 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     }
 
     /// <summary>
-    /// Opens vital connections to managers that <see cref="Connect"/> did not select. Together they cover two remote managers, so one lost
-    /// manager cannot hold up a hedged request.
+    /// Opens dedicated-thread connections to managers that <see cref="Connect"/> did not select. Together they cover two remote managers,
+    /// so one lost manager cannot hold up a hedged request.
     /// </summary>
     public IReadOnlyList<IRpcConnection> ConnectToAlternatives(int failures)
     {
@@ -103,9 +106,9 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         return [.. pair.Distinct().Skip(own.HasLeader ? 0 : 1).Select(other => ConnectToOther(other, isVital: true))];
     }
 
-    /// <summary>Connects to one manager, also if it has no leader.</summary>
-    /// <param name="manager">Its address. Empty for the manager in this process.</param>
-    /// <exception cref="SwarmException">Unavailable: the node does not belong to a cluster, or its manager does not run.</exception>
+    /// <summary>Connects to a specific manager, even if it has no leader.</summary>
+    /// <param name="manager">The manager's address, or empty for the in-process manager.</param>
+    /// <exception cref="SwarmException">Unavailable: the node is not in a cluster, or the local manager is not running.</exception>
     public IRpcConnection ConnectTo(string manager)
     {
         if (context.Credentials.Current is null)
@@ -130,11 +133,11 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         (_, SwarmManager? used, string? nodeId, _) = route;
         if (nodeId != context.Credentials.Current?.NodeId)
         {
-            // The host has joined again, but an open connection keeps the identity of its former node.
+            // The host rejoined as a new node, but the connection still has the old identity.
             return true;
         }
 
-        // A node that has failed renews no lease, so its work stops and moves.
+        // A failed node must stop renewing leases, so that its work moves elsewhere.
         return context.State.UnhandledError.Length > 0 || (own.HasLeader ? used != own.Manager : used is not null && own.IsDemoted);
     }
 
@@ -149,7 +152,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
             ? new Route(connection, manager, context.Credentials.Current?.NodeId, "the manager on this host")
             : null;
 
-    // The other managers accept the calls of a worker only if the cluster allows them. Only a peer keeps its rights after its demotion.
+    // Remote managers accept a worker's calls only if the cluster allows it, and only peers keep that permission after demotion.
     private CallInvoker SelectControlApi()
     {
         if (own.ControlApi is { } ownInvoker && !(context.Membership.TrustsWorkers && own.IsDemoted))

@@ -13,14 +13,14 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The metrics of a manager and of its cluster. They are computed when someone collects them. Only the leader reports the state of the
-/// cluster. Otherwise a sum over all managers would count each object several times. Thread-safe.
+/// Manager and cluster metrics, computed at collection time. Only the leader reports cluster state, so that summing across managers does
+/// not double-count. Thread-safe.
 /// </summary>
-/// <param name="manager">Returns the running manager part. Null if there is none.</param>
-/// <param name="node">Returns the labels with the id and the name of the node.</param>
+/// <param name="manager">Returns the local manager, or null if it is not running.</param>
+/// <param name="node">Returns the node ID and name tags.</param>
 internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValuePair<string, object?>[]> node, TimeProvider time)
 {
-    /// <summary>Adds the metrics to the meter of a node.</summary>
+    /// <summary>Adds the instruments to a node's meter.</summary>
     public void AddTo(Meter meter, IReadOnlyList<ManagerFeature> features)
     {
         meter.CreateObservableGauge(
@@ -198,7 +198,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         return state.All<ClusterTask>().LongCount(t => t.IsCrashLoop(now));
     }
 
-    // A null value is not measured.
+    // A null value produces no measurement.
     private IEnumerable<Measurement<long>> OfManager(Func<SwarmManager, long?> value) =>
         manager() is { } running && value(running) is { } measured ? [new Measurement<long>(measured, node())] : [];
 
@@ -212,8 +212,8 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             : [];
 }
 
-/// <summary>A problem of a node or a service that an operator must solve.</summary>
-/// <param name="Kind">The kind of the problem. docs/reference/metrics.md lists all.</param>
-/// <param name="Node">The name of the node. Empty for the problem of a service.</param>
-/// <param name="Service">The name of the service. Empty for the problem of a node.</param>
+/// <summary>A node or service problem that needs operator attention.</summary>
+/// <param name="Kind">The problem kind. See docs/reference/metrics.md for the full list.</param>
+/// <param name="Node">The node name, or empty for a service problem.</param>
+/// <param name="Service">The service name, or empty for a node problem.</param>
 internal readonly record struct ClusterProblem(string Kind, string Node, string Service);

@@ -13,13 +13,13 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Hosting;
 
-/// <summary>Finds the problems of a cluster. Metrics and alerts use them.</summary>
+/// <summary>Finds cluster problems for use in metrics and alerts.</summary>
 internal static class ClusterProblems
 {
-    // Each problem becomes a time series. After the loss of a large cluster, the first names are sufficient.
+    // Each problem becomes a time series, so cap cardinality during a large outage.
     private const int MaxPerKind = 100;
 
-    /// <summary>Gets the problems, each with the number of affected tasks, or 1 for the problem of a node.</summary>
+    /// <summary>Returns each problem with the number of affected tasks, or 1 if it is not a task problem.</summary>
     public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(
         StoreView state,
         IEnumerable<ManagerMember> managers,
@@ -66,7 +66,7 @@ internal static class ClusterProblems
             .GroupBy(static problem => problem.Key.Kind)
             .SelectMany(static kind => kind.Take(MaxPerKind));
 
-    // An operator who drained a node knows that it can be off.
+    // Don't report a drained node as down, since the operator expects that.
     private static IEnumerable<ClusterProblem> OfNode(Node node)
     {
         string name = node.Description?.Hostname ?? node.Id;

@@ -7,14 +7,14 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The metrics and activities of a node. docs/reference/metrics.md lists them. It only reads the node, and only if someone collects them.
+/// A node's metrics and activities, listed in docs/reference/metrics.md. Node state is read at collection time and never modified.
 /// Thread-safe.
 /// </summary>
 internal sealed class NodeTelemetry : IDisposable
 {
     public static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
 
-    // The start of a task can include the download of an image.
+    // Task startup may include pulling an image.
     private static readonly InstrumentAdvice<double> StartDurations = new()
     {
         HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 600],
@@ -43,12 +43,12 @@ internal sealed class NodeTelemetry : IDisposable
         );
     }
 
-    /// <summary>Gets the object that measures the start of tasks on the leader.</summary>
+    /// <summary>Gets the recorder that measures task startup latency on the leader.</summary>
     public TaskStarts TaskStarts { get; }
 
     private LoadMonitor Load => _node.Life.Load;
 
-    /// <summary>Adds the instruments that read the node. Call it when all parts of the node exist.</summary>
+    /// <summary>Adds the observable instruments. Call once the node is fully constructed.</summary>
     public void Observe()
     {
         _meter.CreateObservableCounter(
@@ -138,7 +138,7 @@ internal sealed class NodeTelemetry : IDisposable
     private KeyValuePair<string, object?>[] NodeTags() =>
         [new("swarm.node.id", _node.NodeId), new("swarm.node.name", _node.Context.Options.NodeName)];
 
-    // A node has no id before its first event, so a count of 0 would start a series that never continues.
+    // Skip zero counts. The node may have no ID before its first event, which would leave an orphaned time series.
     private IEnumerable<Measurement<long>> Count(long count, params KeyValuePair<string, object?>[] tags) =>
         count == 0 ? [] : [new Measurement<long>(count, [.. NodeTags(), .. tags])];
 

@@ -8,11 +8,11 @@ using Swarm.Store;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The state of a node and its cluster, with the names and labels of SwarmKit's metrics. As in SwarmKit, each manager reports all objects,
-/// and each state has a value, also 0. They are computed when someone collects them. Thread-safe.
+/// Node and cluster metrics with SwarmKit-compatible names and labels, computed at collection time. As in SwarmKit, every manager reports
+/// all objects, including states with a count of 0. Thread-safe.
 /// </summary>
-/// <param name="manager">Returns the running manager part. Null if there is none.</param>
-/// <param name="node">Returns the id of the cluster and the id of the node. Both are empty if the node has no cluster.</param>
+/// <param name="manager">Returns the local manager, or null if it is not running.</param>
+/// <param name="node">Returns the cluster and node IDs, which are empty if the node is not in a cluster.</param>
 internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string ClusterId, string NodeId)> node)
 {
     private static readonly string[] NodeStates = [.. Enum.GetNames<NodeStatus.Types.State>().Select(static s => s.ToLowerInvariant())];

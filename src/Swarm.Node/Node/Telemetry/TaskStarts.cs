@@ -11,19 +11,19 @@ using Swarm.Store;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Measures how long new tasks need until they run, and adds the selection of their node to the trace of the API call. It reads the
-/// committed changes while this manager is the leader. Runs in its mailbox.
+/// Measures task startup latency and adds a scheduling span to the originating API call's trace. Reads committed changes on its own mailbox
+/// while this manager is the leader.
 /// </summary>
-/// <param name="duration">Receives the time from the creation of a task until it runs.</param>
-/// <param name="node">Returns the labels with the id and the name of the node.</param>
+/// <param name="duration">Records the time from task creation to running.</param>
+/// <param name="node">Returns the node ID and name tags.</param>
 internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<string, object?>[]> node)
 {
     /// <summary>
-    /// Follows a manager until it stops. Does nothing if nobody collects the metrics or activities of this package when the manager starts.
+    /// Watches a manager until it stops. Does nothing unless a metrics or activity listener is attached when the manager starts.
     /// </summary>
-    /// <param name="mailbox">Runs the work.</param>
-    /// <param name="stopping">Cancelled when the manager stops.</param>
-    /// <returns>Completes when the manager has stopped.</returns>
+    /// <param name="mailbox">The mailbox to run on.</param>
+    /// <param name="stopping">Canceled when the manager stops.</param>
+    /// <returns>A task that completes when the manager stops.</returns>
     public Task FollowAsync(SwarmManager manager, Mailbox mailbox, CancellationToken stopping) =>
         duration.Enabled || NodeTelemetry.Activities.HasListeners()
             ? mailbox.RunAsync(() => ReadAsync(manager.Writer, mailbox.Time, stopping))
@@ -38,7 +38,7 @@ internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<s
             {
                 while (feed.TryRead(out FeedItem? item))
                 {
-                    // After a reset, the changes are unknown. These tasks are not measured.
+                    // A feed reset loses the individual changes, so those tasks go unmeasured.
                     if (writer.IsLeading && !item.IsReset)
                     {
                         Record(item.Changes, time.GetUtcNow());

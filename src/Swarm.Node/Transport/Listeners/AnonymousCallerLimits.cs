@@ -4,38 +4,37 @@ using System.ComponentModel;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>
-/// Limits for callers without a certificate of the cluster. Such a caller can only join the cluster, which needs few resources. These
-/// limits are separate from the limits for nodes, so such callers cannot use up the connections of the nodes. Do not change them after the
-/// server is created.
+/// Limits for callers without a cluster certificate. Such callers can only join the cluster, which takes few resources. They are limited
+/// separately so that they cannot exhaust the connections available to nodes. Do not change the limits after the server is created.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AnonymousCallerLimits
 {
     /// <summary>
-    /// Gets or sets the maximum number of connections. If there are more, the server closes the oldest connection of the address with the
-    /// most connections. So a new node can still join. Default: 64.
+    /// Gets or sets the maximum number of connections. When it is exceeded, the server closes the oldest connection from the address that
+    /// has the most, so that new nodes can still join. The default is 64.
     /// </summary>
     public int MaxConnections { get; set; } = 64;
 
-    /// <summary>Gets or sets the maximum number of open calls on one connection. Further calls are rejected. Default: 4.</summary>
+    /// <summary>
+    /// Gets or sets the maximum number of concurrent calls per connection. Additional calls are rejected. The default is 4.
+    /// </summary>
     public int MaxCallsPerConnection { get; set; } = 4;
 
     /// <summary>
-    /// Gets or sets the maximum number of rejected calls on one connection. If one more is rejected, the server closes the connection.
-    /// Default: 1.
+    /// Gets or sets the maximum number of rejected calls per connection. The server closes connections that exceed it. The default is 1.
     /// </summary>
     public int MaxRejectedCalls { get; set; } = 1;
 
-    /// <summary>Gets or sets the maximum size of a request, in bytes. Default: 16 KiB. A request to join has about 1 KiB.</summary>
+    /// <summary>Gets or sets the maximum request size, in bytes. The default is 16 KiB; a join request is about 1 KiB.</summary>
     public int MaxRequestSize { get; set; } = 16 * 1024;
 
     /// <summary>
-    /// Gets or sets the minimum rate at which a request must arrive, in bytes per second. The server closes slower connections after 5 s.
-    /// Default: 240.
+    /// Gets or sets the minimum request data rate, in bytes per second. Slower connections are closed after 5 seconds. The default is 240.
     /// </summary>
     public double MinRequestRate { get; set; } = 240;
 
-    /// <summary>Gets or sets the timeout for a call. The nodes repeat calls that take longer. Default: 30 s.</summary>
+    /// <summary>Gets or sets the call timeout. Nodes retry calls that time out. The default is 30 seconds.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(30);
 
     internal void Validate()

@@ -8,8 +8,8 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// HTTP middleware that adds calls to the trace of their caller. It also starts a trace for each change through the control API. Heartbeats and
-/// the regular reads of nodes and dashboards have no trace, because nobody would read them.
+/// HTTP middleware that adds calls to the caller's trace and starts a trace for each control API write. Heartbeats and routine reads by
+/// nodes and dashboards are not traced, to avoid noise.
 /// </summary>
 internal static class CallActivity
 {
@@ -40,7 +40,7 @@ internal static class CallActivity
     {
         if (Activity.Current?.Source.HasListeners() == false)
         {
-            // ASP.NET Core creates activities for its logs. If nobody collects them, they must not be part of the trace.
+            // ASP.NET Core creates activities for logging even when nothing collects them. Keep those out of the trace.
             Activity.Current = null;
         }
 

@@ -15,14 +15,14 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// HTTP middleware that rejects calls before their body is read. The path and the certificate of the connection are sufficient for this
-/// decision. It also applies the <see cref="AnonymousCallerLimits"/>.
+/// HTTP middleware that rejects unauthorized calls before reading the body, based on the path and client certificate. It also enforces
+/// <see cref="AnonymousCallerLimits"/>.
 /// </summary>
 internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimits limits)
 {
     private const string TimeoutHeader = "grpc-timeout";
 
-    // A gRPC message starts with a byte for its compression and 4 bytes for its size.
+    // The gRPC message prefix: a 1-byte compression flag and a 4-byte length.
     private const int PrefixSize = 5;
 
     public Task InvokeAsync(HttpContext context, RequestDelegate next)
@@ -42,7 +42,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
 
         if (role != CallerRole.None)
         {
-            // Nodes have streams that stay open for days without messages.
+            // Streams from nodes can stay idle for days.
             context.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = null;
             return next(context);
         }
@@ -97,8 +97,8 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         }
     }
 
-    /// <summary>Reads a timeout as gRPC sends it: up to 8 digits and a unit.</summary>
-    /// <returns>Null if the value has another format.</returns>
+    /// <summary>Parses a gRPC timeout header: up to 8 digits followed by a unit.</summary>
+    /// <returns>The timeout, or null if the value is malformed.</returns>
     public static TimeSpan? ReadTimeout(string? value)
     {
         if (
@@ -121,7 +121,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         };
     }
 
-    // Reads the size without consuming it. If a client sends too slowly, Kestrel ends its connection.
+    // Peeks at the length prefix. Kestrel closes the connection if the client sends too slowly.
     private static async ValueTask<uint?> ReadMessageSizeAsync(HttpContext context)
     {
         PipeReader body = context.Request.BodyReader;
@@ -137,7 +137,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         return size;
     }
 
-    // The response consists of headers only. Kestrel then ends the stream without reading the rest of the request.
+    // After a headers-only response, Kestrel closes the stream without reading the rest of the request.
     private static void Reject(HttpContext context, Status status)
     {
         context.Response.ContentType = "application/grpc";
@@ -145,7 +145,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         context.Response.Headers["grpc-message"] = Uri.EscapeDataString(status.Detail);
     }
 
-    // The server keeps memory for each rejected call as long as its client continues to send.
+    // Each rejected call holds server memory for as long as the client keeps sending.
     private void OnRejected(AnonymousCalls calls)
     {
         if (Interlocked.Increment(ref calls.Rejected) > limits.MaxRejectedCalls)
@@ -154,7 +154,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         }
     }
 
-    /// <summary>Counts the calls of one connection.</summary>
+    /// <summary>Per-connection call counters.</summary>
     internal sealed class AnonymousCalls(ConnectionContext connection)
     {
         public readonly ConnectionContext Connection = connection;

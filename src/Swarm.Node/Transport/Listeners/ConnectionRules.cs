@@ -11,10 +11,10 @@ using Swarm.Unix;
 
 namespace Swarm.Hosting;
 
-/// <summary>Checks the certificates of the connections of a server, with HTTP/2 and with links. Thread-safe.</summary>
+/// <summary>Validates certificates on a server's HTTP/2 and link connections. Thread-safe.</summary>
 internal sealed class ConnectionRules : IDisposable
 {
-    // Timers support only a limited delay.
+    // Stay below the maximum delay that timers support.
     private static readonly TimeSpan MaxConnectionAge = TimeSpan.FromDays(30);
     private static readonly TimeSpan RenewalTime = TimeSpan.FromMinutes(1);
 
@@ -51,7 +51,7 @@ internal sealed class ConnectionRules : IDisposable
         };
     }
 
-    /// <summary>Reads the certificate of a client. This takes longer than everything else that is done for a call.</summary>
+    /// <summary>Parses a client certificate, which is the most expensive part of handling a call.</summary>
     public PeerIdentity Identify(X509Certificate2? certificate, EndPoint? peer)
     {
         string address = peer is IPEndPoint ip
@@ -67,16 +67,16 @@ internal sealed class ConnectionRules : IDisposable
             };
     }
 
-    /// <summary>Calls an action when a connection must accept no further calls, until the result is disposed.</summary>
+    /// <summary>Registers a callback for when a connection must stop accepting calls. Dispose the result to unregister it.</summary>
     /// <remarks>
-    /// Calls are authorized with the certificate from the start of their connection. SwarmKit's managers keep connections forever, so their calls
-    /// would fail after that certificate expires. So the server closes a connection gracefully after half of the remaining time. Open calls
-    /// continue, and new calls use a new connection. If the client has not renewed its certificate yet, the same happens again. Connections are
-    /// also closed if the root certificate changes.
+    /// Calls are authorized with the certificate presented during the handshake. SwarmKit managers keep connections open indefinitely, so
+    /// their calls would fail once it expires. The server therefore closes each connection gracefully halfway through the certificate's
+    /// remaining lifetime: in-flight calls continue, and new calls reconnect. This repeats if the client has not renewed yet. Connections
+    /// are also closed when the root certificate changes.
     /// </remarks>
     public IDisposable WatchCertificate(PeerIdentity peer, Action close)
     {
-        // With an expired certificate, the node needs some time to renew it.
+        // Give a node with an expired certificate time to renew it.
         TimeSpan half = peer.IsLastCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
         TimeSpan delay = TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, MaxConnectionAge.Ticks));
         return new Watch(
@@ -118,9 +118,8 @@ internal sealed class ConnectionRules : IDisposable
         return problem is null;
     }
 
-    // A node that was off for a long time may have missed a change of the root certificate, or its certificate has expired. Clients do not
-    // renew their certificates after such a change. Both must have exactly the certificate that the cluster issued to them. So the key of a
-    // former root is not sufficient.
+    // A node that was offline for a long time may have an expired certificate or have missed a root rotation, and clients never renew after
+    // a rotation. Both must present the exact certificate that the cluster issued to them, so holding an old root key is not enough.
     private bool IsLastCertificate(X509Certificate certificate) =>
         certificate is X509Certificate2 sent && _options.IsLastCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
 

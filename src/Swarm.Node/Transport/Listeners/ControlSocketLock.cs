@@ -8,12 +8,11 @@ using Swarm.Unix;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>
-/// Locks the path of a control socket while a manager creates the socket. The lock is a file beside the socket. <see cref="Dispose"/>
-/// deletes it.
+/// Locks a control socket path while a manager creates the socket, using an adjacent lock file that <see cref="Dispose"/> deletes.
 /// </summary>
 /// <remarks>
-/// Two managers could start at the same time and both find the socket of a stopped manager. Without the lock, the second manager could
-/// delete the new socket of the first one.
+/// Without the lock, two managers starting concurrently could both find a stale socket, and one could delete the socket that the other just
+/// created.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ControlSocketLock : IDisposable
@@ -29,12 +28,12 @@ public sealed class ControlSocketLock : IDisposable
         _path = path;
     }
 
-    /// <summary>Locks the path and deletes the socket of a stopped process.</summary>
-    /// <param name="endPoint">The path.</param>
+    /// <summary>Locks the path and deletes any stale socket.</summary>
+    /// <param name="endPoint">The socket endpoint.</param>
     /// <param name="setting">The name of the setting that contains the path, for error messages.</param>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: another process locks the path or listens on it, the existing file is not a socket, or this user has no
-    /// permission.
+    /// FailedPrecondition: another process has locked the path or is listening on it, the existing file is not a socket, or access is
+    /// denied.
     /// </exception>
     public static ControlSocketLock Acquire(UnixDomainSocketEndPoint endPoint, string setting)
     {
@@ -75,7 +74,7 @@ public sealed class ControlSocketLock : IDisposable
         }
     }
 
-    /// <summary>Releases the lock, and deletes its file.</summary>
+    /// <summary>Releases the lock and deletes the lock file.</summary>
     public void Dispose()
     {
         try
@@ -84,7 +83,7 @@ public sealed class ControlSocketLock : IDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The remaining file is not locked, so it does not block anyone.
+            // A leftover file is harmless because it is no longer locked.
         }
     }
 
@@ -108,7 +107,7 @@ public sealed class ControlSocketLock : IDisposable
                 throw Rejected(path, $"is in use: another manager is starting with it. Stop that manager or set another {setting}.", e);
             }
 
-            // The previous owner may have deleted the file after it was opened here and before it was locked. Then this lock has no effect.
+            // The previous owner may have deleted the file between our opening and locking it, which would make the lock ineffective.
             if (FileStatus.Get(name).Inode == FileStatus.Get(file.SafeFileHandle).Inode)
             {
                 return new ControlSocketLock(file, name);
@@ -142,7 +141,8 @@ public sealed class ControlSocketLock : IDisposable
             return;
         }
 
-        // Linux would wait while the queue of the socket is full. Windows never waits, but reports the result only to a blocking call.
+        // On Linux, a blocking connect would hang while the backlog is full. Windows never waits, but reports the result only to a blocking
+        // call.
         using var probe = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
         {
             Blocking = OperatingSystem.IsWindows(),
@@ -162,7 +162,7 @@ public sealed class ControlSocketLock : IDisposable
         }
         catch (SocketException)
         {
-            // The connection queue of the socket is full, so a process still listens on it.
+            // The backlog is full, so a process is still listening.
         }
 
         throw Rejected(path, $"is in use by another manager. Stop that manager or set another {setting}.");

@@ -11,8 +11,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// HTTP middleware that measures gRPC calls with the names and labels of the Prometheus library for Go, which SwarmKit uses. Existing
-/// dashboards for SwarmKit need them. <see cref="GrpcStatusTag"/> adds the result to the metrics of ASP.NET Core.
+/// HTTP middleware that records gRPC metrics using the names and labels of the Go Prometheus library, for compatibility with existing
+/// SwarmKit dashboards. For the ASP.NET Core metrics, see <see cref="GrpcStatusTag"/>.
 /// </summary>
 internal static class GrpcMetrics
 {
@@ -79,17 +79,17 @@ internal static class GrpcMetrics
             _ => "bidi_stream",
         };
 
-    // Go writes this word with one l.
+    // Match Go's spelling.
     private static string GetCode(StatusCode code) => code == StatusCode.Cancelled ? "Canceled" : code.ToString();
 }
 
 /// <summary>
-/// HTTP middleware that adds the gRPC status to the metric <c>http.server.request.duration</c> of ASP.NET Core. Without it, a failed call
-/// looks like a successful one, because its HTTP status is 200.
+/// HTTP middleware that tags ASP.NET Core's <c>http.server.request.duration</c> metric with the gRPC status. Failed calls would otherwise
+/// look successful, because they return HTTP 200.
 /// </summary>
 internal static class GrpcStatusTag
 {
-    // The label has this name in the semantic conventions of OpenTelemetry. Its value is the number of the status.
+    // Defined by the OpenTelemetry semantic conventions. The value is the numeric status code.
     private const string Name = "rpc.grpc.status_code";
     private const string Header = "grpc-status";
 
@@ -97,7 +97,7 @@ internal static class GrpcStatusTag
         context.Features.Get<IHttpMetricsTagsFeature>() is { } metric ? AddAsync(context, next, metric) : next(context);
 
     /// <summary>Gets the gRPC status of a response.</summary>
-    /// <returns>The number of the status. Null if the call was interrupted.</returns>
+    /// <returns>The numeric status code, or null if the call was interrupted.</returns>
     public static int? FindStatus(HttpContext context)
     {
         // The status is in the headers if the response has no message, otherwise in the trailers.
@@ -117,7 +117,7 @@ internal static class GrpcStatusTag
 }
 
 /// <summary>
-/// The metrics of all servers in this process. docs/reference/metrics.md lists them. ASP.NET Core already measures calls and connections.
+/// Process-wide RPC server metrics that supplement ASP.NET Core's call and connection metrics. See docs/reference/metrics.md.
 /// </summary>
 internal static class RpcServerMeter
 {
@@ -129,9 +129,9 @@ internal static class RpcServerMeter
         "Connections that the server closed because of their certificate or a limit"
     );
 
-    /// <summary>Counts a connection with a certificate that is not valid.</summary>
+    /// <summary>Records a connection rejected for an invalid certificate.</summary>
     public static void CertificateRejected() => Rejected.Measure(1, new KeyValuePair<string, object?>("reason", "certificate"));
 
-    /// <summary>Counts a connection that exceeded a limit for callers without a certificate.</summary>
+    /// <summary>Records a connection that exceeded an anonymous caller limit.</summary>
     public static void LimitExceeded() => Rejected.Measure(1, new KeyValuePair<string, object?>("reason", "limit"));
 }

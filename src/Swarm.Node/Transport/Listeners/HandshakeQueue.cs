@@ -6,24 +6,21 @@ using Microsoft.AspNetCore.Connections;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Lets few TLS handshakes run at the same time. Handshakes need much memory, and the CPUs limit their rate anyway. A connection waits
-/// until its client has sent the first bytes, and then until a slot is free. Thread-safe.
+/// Limits concurrent TLS handshakes, which are memory-intensive and CPU-bound anyway. A connection queues for a slot only after its client
+/// has sent the first bytes. Thread-safe.
 /// </summary>
-/// <param name="slots">The number of handshakes at the same time.</param>
-/// <param name="timeout">The time in which a client must send its first bytes.</param>
+/// <param name="slots">The maximum number of concurrent handshakes.</param>
+/// <param name="timeout">How long to wait for a client's first bytes.</param>
 internal sealed class HandshakeQueue(int slots, TimeSpan timeout, TimeProvider time)
 {
-    /// <summary>
-    /// The time after which a handshake gives its slot to the next one, even if it is not finished. So clients that stop in the middle of a
-    /// handshake cannot occupy the queue.
-    /// </summary>
+    /// <summary>The maximum time a handshake holds its slot, finished or not, so that stalled clients cannot block the queue.</summary>
     public static readonly TimeSpan SlotTime = TimeSpan.FromMilliseconds(50);
 
     private readonly Channel<int> _free = CreateSlots(slots);
 
-    /// <summary>Waits for the turn of a connection.</summary>
+    /// <summary>Waits for a handshake slot.</summary>
     /// <returns>The slot. Dispose it after the handshake.</returns>
-    /// <exception cref="OperationCanceledException">The client sent nothing in time, or the connection is closed.</exception>
+    /// <exception cref="OperationCanceledException">The client sent nothing before the timeout, or the connection was closed.</exception>
     public async Task<IDisposable> EnterAsync(ConnectionContext connection)
     {
         using (var silence = new CancellationTokenSource(timeout, time))

@@ -17,15 +17,15 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Creates a Kestrel server with one end point. The remote API and the control socket serve the same methods with different permissions.
-/// Routes belong to a complete server, so each of them needs its own server.
+/// Builds a single-endpoint Kestrel server. The remote API and the control socket need separate servers because they expose the same
+/// methods with different permissions, and routes are server-wide.
 /// </summary>
 internal static class KestrelListener
 {
-    // The server reads this many bytes of a connection in advance. The default of 1 MiB is too much for callers without a certificate.
+    // The per-connection read-ahead buffer. The 1 MiB default is too generous for anonymous callers.
     public const int ReadBufferSize = 64 * 1024;
 
-    // Further calls wait on the client.
+    // Additional calls are queued by the client.
     private const int MaxCallsPerConnection = 1000;
 
     private static readonly ActivitySource Silent = CreateSilentSource();
@@ -52,7 +52,7 @@ internal static class KestrelListener
         builder.Services.AddSingleton<ILoggerFactory>(new ServerLoggerFactory(loggers));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
 
-        // The calls of nodes are no web requests of the application, and must not appear in its traces. CallActivity traces them.
+        // Keep node-to-node calls out of the application's web request traces. CallActivity traces them separately.
         builder.Services.AddSingleton(Silent).AddSingleton(static _ => new DiagnosticListener(SwarmTelemetry.RpcServer));
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = options.StopGracePeriod);
         builder.Services.AddGrpc(static grpc =>
@@ -84,7 +84,7 @@ internal static class KestrelListener
             app.Use(gate.InvokeAsync);
         }
 
-        // A caller without permission cannot start a trace.
+        // Runs after the gate so that unauthorized callers cannot start traces.
         app.Use(CallActivity.InvokeAsync);
 
         foreach (ServerServiceDefinition service in services)
@@ -107,25 +107,24 @@ internal static class KestrelListener
     {
         kestrel.AddServerHeader = false;
 
-        // Clients can use the scheme http although the connection uses TLS. See GrpcConnector.
+        // Clients may send the http scheme even over TLS. See GrpcConnector.
         kestrel.AllowAlternateSchemes = true;
         KestrelServerLimits limits = kestrel.Limits;
 
-        // RpcServer closes connections that are not yet or never authenticated before they can use up the share of the nodes.
+        // RpcServer separately caps handshaking and anonymous connections, so they cannot use up the nodes' share.
         limits.MaxConcurrentConnections =
             options.MaxConnections + (hasAnonymousCallers ? options.MaxHandshakes + options.AnonymousCallers.MaxConnections : 0);
         limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
 
-        // The server buffers this much for each connection before a method reads it. Callers without a certificate can use it up, and the
-        // default is 1 MiB.
+        // Limits the unread data buffered per connection. Anonymous callers can fill the window, so reduce it from the 1 MiB default.
         limits.Http2.InitialConnectionWindowSize = 256 * 1024;
         limits.Http2.InitialStreamWindowSize = 192 * 1024;
 
-        // The rewriter of the control socket depends on this table size.
+        // The control socket's AuthorityRewriter depends on this table size.
         limits.Http2.HeaderTableSize = Swarm.Hosting.AuthorityRewriter.HeaderTableSize;
 
-        // Streams can stay open for days without messages, and messages have their own size limit. Pings detect disconnected peers.
-        // CallGate sets stricter limits for anonymous callers, and removes the minimum rate for nodes.
+        // Streams can stay idle for days, message size is limited separately, and pings detect dead peers. CallGate tightens the limits for
+        // anonymous callers and removes the minimum rate for nodes.
         limits.MaxRequestBodySize = null;
         limits.MinRequestBodyDataRate = hasAnonymousCallers
             ? new MinDataRate(options.AnonymousCallers.MinRequestRate, TimeSpan.FromSeconds(5))
@@ -133,11 +132,11 @@ internal static class KestrelListener
         limits.MinResponseDataRate = null;
         limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
 
-        // The program of the client responds to a ping, not its kernel. It can be busy or suspended for some time.
+        // Pings are answered by the client process rather than its kernel, and the process may be busy or suspended.
         limits.Http2.KeepAlivePingTimeout = TimeSpan.FromSeconds(60);
     }
 
-    // The application handles signals, not this server.
+    // Leaves signal handling to the application.
     private sealed class NoLifetime : IHostLifetime
     {
         public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -9,7 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// A port that is open before its web server exists. It is also the transport of this server, which receives the connections that are no links.
+/// A listening port that is opened before its web server starts. It also acts as that server's transport, supplying the connections that do
+/// not use the link protocol.
 /// </summary>
 internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener, IDisposable
 {
@@ -35,14 +36,14 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
         EndPoint = Socket.LocalEndPoint!;
     }
 
-    /// <summary>Gets the socket that listens. The listener for links accepts its connections, and closes it.</summary>
+    /// <summary>Gets the listening socket. <c>LinkListener</c> is responsible for accepting connections and closing it.</summary>
     public Socket Socket { get; }
 
     public EndPoint EndPoint { get; }
 
-    /// <summary>Adds a connection for the web server. Thread-safe.</summary>
+    /// <summary>Queues a connection for the web server. Thread-safe.</summary>
     /// <param name="socket">The connection.</param>
-    /// <param name="place">Limits the connections that wait, for example while the thread pool is blocked.</param>
+    /// <param name="place">The connection's quota slot, which keeps the queue bounded, for example during thread pool starvation.</param>
     public void Add(Socket socket, IDisposable place)
     {
         if (!_accepted.Writer.TryWrite((socket, place)))
@@ -74,7 +75,7 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
-                // The client has already reset the connection, or too many connections have waited.
+                // The client reset the connection, or it was evicted from the queue.
                 socket.Dispose();
             }
         }
@@ -88,7 +89,7 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Rejects the connections that wait, and all later ones.</summary>
+    /// <summary>Rejects all queued and future connections.</summary>
     public void Close()
     {
         _accepted.Writer.TryComplete();

@@ -7,13 +7,13 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Creates the file of a control socket with its permissions.</summary>
+/// <summary>Creates control sockets with owner-only permissions.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PrivateSocket
 {
     /// <summary>
-    /// Creates and binds the socket. Only its owner can open it. Nobody can connect before the permissions are set, because the socket does
-    /// not listen yet.
+    /// Creates and binds a socket that only its owner can open. The socket is not listening yet, so no one can connect before the
+    /// permissions are set.
     /// </summary>
     public static Socket Bind(EndPoint endPoint)
     {
@@ -23,7 +23,8 @@ public static class PrivateSocket
         {
             if (OperatingSystem.IsLinux())
             {
-                // Linux creates the file with the permissions of the socket. Another user could replace the file before a later change.
+                // On Linux, the file inherits the socket's mode. Setting it after binding would give another user a chance to swap the
+                // file.
                 using var handle = new SafeFileHandle(socket.Handle, ownsHandle: false);
                 File.SetUnixFileMode(handle, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             }

@@ -25,13 +25,13 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Hosting.Internal;
 
 /// <summary>
-/// The gRPC server of a manager. It serves the remote API over mutual TLS, and a control socket. On the remote API, a caller without a
-/// certificate may only join the cluster. On the control socket, the caller has the identity of this node.
+/// A manager's gRPC server, which exposes a remote API over mutual TLS and a local control socket. Remote callers without a certificate can
+/// only join the cluster. Control socket callers act with this node's identity.
 /// </summary>
 /// <remarks>
-/// Both use TLS 1.2 or later and HTTP/2. Other nodes can also open links to the remote API, which need no thread pool.
-/// New connections use the newest certificate and the newest root of the credentials. Before the
-/// certificate of a client expires, the server closes the connection gracefully: open calls continue. Thread-safe.
+/// Both endpoints use HTTP/2 and TLS 1.2 or later. The remote API also accepts links, which are node-to-node connections that bypass the
+/// thread pool. New connections use the latest certificate and root CA. The server gracefully closes a connection before its client
+/// certificate expires, letting in-flight calls continue. Thread-safe.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RpcServer : IAsyncDisposable
@@ -53,8 +53,8 @@ public sealed class RpcServer : IAsyncDisposable
 
     /// <summary>Creates a server. Call <see cref="StartAsync(CancellationToken)"/> to open its listeners.</summary>
     /// <param name="options">The addresses and services.</param>
-    /// <param name="credentials">The credentials of the node. They must contain a certificate when the server starts.</param>
-    /// <param name="loggers">Creates the loggers. Default: no logging.</param>
+    /// <param name="credentials">The node's credentials, which must include a certificate by the time the server starts.</param>
+    /// <param name="loggers">The logger factory, or null to disable logging.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
     public RpcServer(RpcServerOptions options, NodeCredentialsSource credentials, ILoggerFactory? loggers = null)
     {
@@ -73,12 +73,12 @@ public sealed class RpcServer : IAsyncDisposable
         _rules = new ConnectionRules(options, credentials, _logger);
     }
 
-    /// <summary>Gets the address on which the remote API listens. Null before the start, or if the server has no remote API.</summary>
+    /// <summary>Gets the remote API's listening endpoint, or null if the server has not started or has no remote API.</summary>
     public IPEndPoint? RemoteEndPoint { get; private set; }
 
-    /// <summary>Opens all listeners. If one of them fails, the others are closed again.</summary>
-    /// <param name="cancellationToken">Cancels the start.</param>
-    /// <returns>A task that completes when the server accepts calls.</returns>
+    /// <summary>Starts all listeners. If any fails, the others are closed.</summary>
+    /// <param name="cancellationToken">Cancels startup.</param>
+    /// <returns>A task that completes when the server is accepting calls.</returns>
     /// <exception cref="SwarmException">
     /// InvalidArgument: an address or path is not valid. FailedPrecondition: the port or socket is in use, the address does not belong to
     /// this machine, or there are no credentials.
@@ -118,8 +118,8 @@ public sealed class RpcServer : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the server. It rejects new calls and waits <see cref="RpcServerOptions.StopGracePeriod"/> for open calls, then ends them. You
-    /// can call this method more than once.
+    /// Stops the server, rejecting new calls and aborting any still in flight after <see cref="RpcServerOptions.StopGracePeriod"/>. Safe to
+    /// call more than once.
     /// </summary>
     /// <returns>A task that completes when all connections are closed.</returns>
     public async ValueTask DisposeAsync()
@@ -138,7 +138,7 @@ public sealed class RpcServer : IAsyncDisposable
             }
             catch (OperationCanceledException)
             {
-                // The timeout has passed, and the remaining calls were ended.
+                // The grace period expired and the remaining calls were aborted.
             }
 
             await listener.DisposeAsync();
@@ -147,8 +147,8 @@ public sealed class RpcServer : IAsyncDisposable
         await linksClosed;
         _port?.Dispose();
 
-        // The listener has already deleted the file of the control socket. Do not delete it here: another manager may already have created
-        // its own socket at this path.
+        // The listener has already deleted the control socket file. Deleting it here could remove a socket that another manager has since
+        // created.
     }
 
     private async Task StartRemoteAsync(IPEndPoint endPoint, CancellationToken cancellationToken)
@@ -184,7 +184,7 @@ public sealed class RpcServer : IAsyncDisposable
     {
         try
         {
-            // The start needs much CPU time, so it must not return to the mailbox of the node.
+            // Server startup is CPU-intensive, so don't resume in the node's mailbox.
             if (await port.WaitForClientAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding))
             {
                 await ServeRemoteAsync(port, CancellationToken.None);
@@ -192,7 +192,7 @@ public sealed class RpcServer : IAsyncDisposable
         }
         catch (Exception e)
         {
-            // Clients then get an error, and do not wait.
+            // Close the port so that clients fail instead of hanging.
             port.Dispose();
             _options.StartFailed(e);
         }
@@ -286,8 +286,7 @@ public sealed class RpcServer : IAsyncDisposable
             OnConnection = _ => ValueTask.FromResult(_rules.CreateTlsOptions(askClient)),
         };
 
-    // SwarmKit's nodes do not negotiate a protocol after their certificate was renewed. They still use HTTP/2, and this server supports no
-    // other protocol.
+    // SwarmKit nodes skip ALPN after renewing their certificate but still use HTTP/2, the only protocol this server supports.
     private static ConnectionDelegate AssumeHttp2(ConnectionDelegate next) =>
         connection =>
         {
@@ -318,7 +317,7 @@ public sealed class RpcServer : IAsyncDisposable
             }
             catch (Exception e) when (e is OperationCanceledException or IOException)
             {
-                // The client sent nothing, or it has closed the connection.
+                // The client sent nothing or disconnected.
                 return;
             }
 
@@ -329,7 +328,7 @@ public sealed class RpcServer : IAsyncDisposable
             }
         };
 
-    // After the handshake, the connection of a node has no limit of this kind.
+    // Once the handshake completes, only anonymous connections count against a quota.
     private ConnectionDelegate LimitAnonymousConnections(ConnectionDelegate next) =>
         async connection =>
         {

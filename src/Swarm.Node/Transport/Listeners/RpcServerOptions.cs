@@ -12,73 +12,75 @@ namespace Swarm.Hosting.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class RpcServerOptions : CallerRules
 {
-    /// <summary>Gets or sets the address of the remote API, IP:PORT. Port 0 selects any free port. Null: no remote API.</summary>
+    /// <summary>Gets or sets the remote API address as IP:PORT, or null to disable the remote API. Port 0 selects any free port.</summary>
     public string? RemoteAddress { get; set; }
 
     /// <summary>
-    /// Gets or sets the name of the setting from which <see cref="RemoteAddress"/> comes. Error messages tell the user to change this
-    /// setting. Default: <c>RpcServerOptions.RemoteAddress</c>.
+    /// Gets or sets the setting name that error messages use for <see cref="RemoteAddress"/>. The default is
+    /// <c>RpcServerOptions.RemoteAddress</c>.
     /// </summary>
     internal string RemoteAddressSetting { get; set; } = $"{nameof(RpcServerOptions)}.{nameof(RemoteAddress)}";
 
-    /// <summary>Gets or sets the name of the remote API in the log. Default: <c>remote API</c>.</summary>
+    /// <summary>Gets or sets the name that log messages use for the remote API. The default is <c>remote API</c>.</summary>
     internal string RemoteApiName { get; set; } = "remote API";
 
     /// <summary>
-    /// Gets or sets whether the web server of the remote API starts only when its first client connects. The port is open from the start.
+    /// Gets or sets whether to defer starting the remote API's web server until the first client connects. The port is still opened
+    /// immediately.
     /// </summary>
     internal bool StartsOnDemand { get; set; }
 
-    /// <summary>Gets or sets the receiver of an unexpected error in a start on demand. Any thread can call it.</summary>
+    /// <summary>Gets or sets the callback invoked, on any thread, if an on-demand start fails.</summary>
     internal Action<Exception> StartFailed { get; set; } = static _ => { };
 
-    /// <summary>Gets or sets the factory for the mailboxes of links. Default: a new one with <see cref="Time"/>.</summary>
+    /// <summary>Gets or sets the mailbox factory for links. By default, one is created using <see cref="Time"/>.</summary>
     internal IMailboxFactory? Mailboxes { get; set; }
 
     /// <summary>
-    /// Gets or sets the function that says whether a node has an address. Handshakes from other addresses have their own limits. It must not block.
+    /// Gets or sets a predicate that tests whether an address belongs to a cluster node. It must not block. Handshakes from other addresses
+    /// are limited separately.
     /// </summary>
     internal Func<IPAddress, bool> IsNodeAddress { get; set; } = static _ => false;
 
-    /// <summary>Gets or sets the services of the remote API. Each method requires a role of its caller.</summary>
+    /// <summary>Gets or sets the services exposed by the remote API. Each call is authorized by the caller's role.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];
 
-    /// <summary>Gets or sets the path of the control socket, at most 107 bytes (macOS: 103). Null: no control socket.</summary>
+    /// <summary>Gets or sets the control socket path, or null to disable the socket. The limit is 107 bytes (103 on macOS).</summary>
     public string? ControlSocketPath { get; set; }
 
     /// <summary>
-    /// Gets or sets the name of the setting from which <see cref="ControlSocketPath"/> comes. Error messages tell the user to change this
-    /// setting. Default: <c>RpcServerOptions.ControlSocketPath</c>.
+    /// Gets or sets the setting name that error messages use for <see cref="ControlSocketPath"/>. The default is
+    /// <c>RpcServerOptions.ControlSocketPath</c>.
     /// </summary>
     internal string ControlSocketPathSetting { get; set; } = $"{nameof(RpcServerOptions)}.{nameof(ControlSocketPath)}";
 
     /// <summary>
-    /// Gets or sets the services of the control socket. A user who can open the socket (mode 0600) can call all their methods.
+    /// Gets or sets the services exposed on the control socket. Anyone who can open the socket (mode 0600) can call all their methods.
     /// </summary>
     public IReadOnlyList<ServerServiceDefinition> LocalServices { get; set; } = [];
 
-    /// <summary>Gets or sets the clock that is used to validate certificates. Default: the system clock.</summary>
+    /// <summary>Gets or sets the clock used to validate certificates. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>
-    /// Gets or sets the maximum number of connections of one listener. On the remote API, only connections of nodes count. Default: 16,384,
-    /// or three quarters of the files that the process may open if this is less.
+    /// Gets or sets the maximum number of connections per listener. On the remote API, only node connections count. The default is 16,384
+    /// or three quarters of the process's open file limit, whichever is less.
     /// </summary>
     public long MaxConnections { get; set; } = Math.Min(16_384, OpenFiles.ForNodes);
 
     /// <summary>
-    /// Gets or sets the maximum number of TLS handshakes in progress on the remote API. If there are more, the server closes the oldest
-    /// connection of the address with the most handshakes. Default: 2,048, or less if the process may open few files.
+    /// Gets or sets the maximum number of pending TLS handshakes on the remote API. When it is exceeded, the server closes the oldest
+    /// connection from the address that has the most. The default is 2,048, or less if the open file limit is low.
     /// </summary>
     internal int MaxHandshakes { get; set; } = OpenFiles.ForListener;
 
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
     public AnonymousCallerLimits AnonymousCallers { get; set; } = new();
 
-    /// <summary>Gets or sets the timeout for a TLS handshake. Default: 10 s.</summary>
+    /// <summary>Gets or sets the TLS handshake timeout. The default is 10 seconds.</summary>
     public TimeSpan HandshakeTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>Gets or sets how long the server waits for open calls when it stops. Then it ends them. Default: 2 s.</summary>
+    /// <summary>Gets or sets how long shutdown waits for in-flight calls before aborting them. The default is 2 seconds.</summary>
     public TimeSpan StopGracePeriod { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Validates the options.</summary>

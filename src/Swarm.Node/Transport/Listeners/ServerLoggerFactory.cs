@@ -6,18 +6,19 @@ using Swarm.Hosting.Internal;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Creates the loggers of Kestrel, ASP.NET Core and gRPC. They write Information messages with the level Debug. Otherwise the log of the
-/// application would contain several lines for each call between the nodes. Errors of the start also get this level, because the exception
-/// of <see cref="RpcServer.StartAsync(CancellationToken)"/> explains them better.
+/// Creates loggers for Kestrel, ASP.NET Core and gRPC that downgrade Information messages to Debug, so that node-to-node calls don't flood
+/// the application's log. Startup errors are also downgraded, because the exception from
+/// <see cref="RpcServer.StartAsync(CancellationToken)"/> explains them better.
 /// </summary>
 internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 {
     private const string StartCategory = "Microsoft.Extensions.Hosting.Internal.Host";
 
-    // If any level of this category is enabled, ASP.NET Core keeps an activity and a log scope for each call. Its errors are about the start.
+    // If this category is enabled at any level, ASP.NET Core creates an activity and a log scope per call. The only errors it logs are
+    // startup errors.
     private const string CallCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
 
-    /// <summary>Wraps a logger, so that the errors of calls that their callers have ended get the level Debug.</summary>
+    /// <summary>Wraps a logger so that errors caused by client cancellation are logged at Debug level.</summary>
     public static ILogger HideCancellations(ILogger logger) => new ServerLogger(logger, highest: LogLevel.Debug);
 
     public ILogger CreateLogger(string categoryName) =>
@@ -33,7 +34,7 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
         // The inner factory belongs to the application.
     }
 
-    /// <summary>Writes messages with the level Debug if their level is between Information and a highest level.</summary>
+    /// <summary>Downgrades messages with levels from Information through <c>highest</c> to Debug.</summary>
     private sealed class ServerLogger(ILogger inner, LogLevel highest) : ILogger
     {
         public IDisposable? BeginScope<TState>(TState state)
@@ -49,7 +50,8 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
             Func<TState, Exception?, string> formatter
         ) => inner.Log(IsCancellation(exception) ? LogLevel.Debug : Lowered(logLevel), eventId, state, exception, formatter);
 
-        // The caller has ended its call or its connection. It receives the error itself. Kestrel has no type for the reset of one call.
+        // The caller canceled or disconnected, and sees the error on its side. Kestrel has no exception type for a stream reset, so match
+        // the message.
         private static bool IsCancellation(Exception? error) =>
             error
                 is OperationCanceledException

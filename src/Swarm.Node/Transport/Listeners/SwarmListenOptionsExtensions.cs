@@ -8,11 +8,13 @@ namespace Microsoft.AspNetCore.Hosting;
 public static class SwarmListenOptionsExtensions
 {
     /// <summary>
-    /// Limits the connections of a listener, so that its clients cannot use up the files that the process may open. If there are too many,
-    /// the listener closes the oldest connection of the address with the most connections. Call this method before <c>UseHttps</c>.
+    /// Limits a listener's connections so that its clients cannot exhaust the process's file descriptors. When the limit is exceeded, the
+    /// listener closes the oldest connection from the address that has the most. Call this method before <c>UseHttps</c>.
     /// </summary>
     /// <param name="listen">The listener.</param>
-    /// <param name="max">The maximum number of connections, at least 1. Default: 1/32 of the files that the process may open, from 8 to 2,048.</param>
+    /// <param name="max">
+    /// The maximum number of connections, at least 1. The default is 1/32 of the process's open file limit, clamped between 8 and 2,048.
+    /// </param>
     /// <returns>The listener.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The maximum is less than 1.</exception>
     public static ListenOptions UseConnectionLimit(this ListenOptions listen, int? max = null)

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>A snapshot that is being written. If it is disposed before <see cref="Commit"/>, it is deleted.</summary>
+/// <summary>Writes a snapshot. Disposing the writer before <see cref="Commit"/> discards the snapshot.</summary>
 public interface IRaftSnapshotWriter : IDisposable
 {
-    /// <summary>Gets the stream that receives the content of the snapshot.</summary>
+    /// <summary>Gets the stream to write the snapshot content to.</summary>
     Stream Content { get; }
 
     /// <summary>Makes the complete snapshot durable and visible.</summary>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft;
 
-/// <summary>Reads another stream, and reports each read that fails because of its data or its disk. It closes the other stream.</summary>
+/// <summary>Wraps and owns a readable stream, and reports reads that fail because of corruption or disk errors.</summary>
 internal sealed class ObservedStream(Stream inner, Action onError) : Stream
 {
     public override bool CanRead => true;

@@ -2,7 +2,7 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// A snapshot that is being received from the leader. If it is disposed before <see cref="Complete"/>, it is deleted. Not thread-safe.
+/// A snapshot being received from the leader. Disposing it before <see cref="Complete"/> discards it. This class is not thread-safe.
 /// </summary>
 public sealed class RaftIncomingSnapshot : IDisposable
 {
@@ -19,8 +19,9 @@ public sealed class RaftIncomingSnapshot : IDisposable
 
     /// <summary>Writes the next chunk of the content.</summary>
     /// <param name="chunk">The received data.</param>
-    /// <exception cref="IOException">The disk failed, and the member stops. Dispose the snapshot and return an error to the
-    /// leader.</exception>
+    /// <exception cref="IOException">
+    /// The disk failed and the member has stopped. Dispose the snapshot and return an error to the leader.
+    /// </exception>
     public void Write(ReadOnlySpan<byte> chunk)
     {
         try
@@ -34,8 +35,8 @@ public sealed class RaftIncomingSnapshot : IDisposable
         }
     }
 
-    /// <summary>Makes the complete snapshot durable and passes its message to the member. Call this after the last chunk.</summary>
-    /// <exception cref="IOException">The disk failed, and the member stops.</exception>
+    /// <summary>Persists the snapshot and delivers it to the member. Call this after writing the last chunk.</summary>
+    /// <exception cref="IOException">The disk failed and the member has stopped.</exception>
     public void Complete()
     {
         try

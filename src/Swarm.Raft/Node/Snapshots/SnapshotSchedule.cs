@@ -2,20 +2,21 @@
 namespace Swarm.Raft;
 
 /// <summary>
-/// Decides when a <see cref="RaftNode"/> takes a snapshot, writes the snapshot, and then shortens the log. A snapshot is taken:
+/// Schedules and writes a <see cref="RaftNode"/>'s snapshots, one at a time, and compacts the log afterward. A snapshot is taken when:
 /// <list type="bullet">
-/// <item>after <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied, and at least the size of the last snapshot,</item>
-/// <item>after <see cref="RaftNodeOptions.SnapshotEntries"/> entries were applied, if they are large beside the last snapshot (thesis §5.1.2),</item>
-/// <item>if a new member needs a snapshot that contains this member, or the latest one cannot be read for a member,</item>
-/// <item>if the program calls <see cref="RaftNode.TakeSnapshot"/>, for example for a key rotation.</item>
+/// <item>The applied bytes reach both <see cref="RaftNodeOptions.SnapshotBytes"/> and the last snapshot's size.</item>
+/// <item><see cref="RaftNodeOptions.SnapshotEntries"/> entries have been applied, unless they are small relative to the last snapshot
+/// (thesis §5.1.2).</item>
+/// <item>A follower needs a snapshot, but the latest one predates that follower or is unreadable.</item>
+/// <item>The application calls <see cref="RaftNode.TakeSnapshot"/>, for example to rotate keys.</item>
 /// </list>
-/// One snapshot is in progress at a time. A program with only a <see cref="RawNode"/> asks <see cref="Storage.RaftDisk.IsSnapshotDue"/> instead.
+/// Applications that use <see cref="RawNode"/> directly call <see cref="Storage.RaftDisk.IsSnapshotDue"/> instead.
 /// </summary>
 internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage storage, IRaftStateMachine machine, ulong lastIndex)
 {
     private const int ExpansionFactor = 4;
 
-    // A smaller snapshot costs no more than a few writes of the log.
+    // Below this size, a snapshot costs no more than a few log writes.
     private const long LargeSnapshotBytes = 1024 * 1024;
 
     private long _lastBytes;
@@ -59,7 +60,7 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
     /// <summary>Requests a snapshot, even if none is due. Thread-safe.</summary>
     internal void Request() => node.Applying.Post(new ApplyWork { SnapshotNow = true });
 
-    /// <summary>Requests a snapshot if the latest one does not contain a member that needs it. Runs in the decide queue.</summary>
+    /// <summary>Requests a snapshot if the latest one predates a member that needs it. Runs on the decide queue.</summary>
     internal void TakeIfFollowerNeedsOne()
     {
         if (core.SnapshotRequired && !_isRequestedForFollower)
@@ -69,7 +70,7 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
         }
     }
 
-    /// <summary>Opens a snapshot for a member that needs it. If it is damaged or missing, the state in memory replaces it. Thread-safe.</summary>
+    /// <summary>Opens a snapshot to send to a follower, and requests a new one if it is corrupt or missing. Thread-safe.</summary>
     internal Stream? OpenForFollower(SnapshotMetadata snapshot)
     {
         Stream? content = null;
@@ -115,7 +116,7 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
         TakeIfDue();
     }
 
-    /// <summary>Counts again from a snapshot that the program has read or created.</summary>
+    /// <summary>Resets the counters after a snapshot is restored or taken.</summary>
     internal void CountFrom(ulong index)
     {
         _lastIndex = index;

@@ -7,21 +7,19 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Encrypts a log with AES-256-GCM (NIST SP 800-38D). It can have several data keys: it encrypts with the current key and decrypts with all
-/// keys. After the first use of a key, it allocates no memory. Thread-safe.
-/// <para>No nonce is used twice, because a data key never encrypts data directly. Each start of the program generates a random salt of 16
-/// bytes. It derives a new key from the data key and this salt (HKDF with SHA-256, RFC 5869). With the derived key, the nonce is a counter
-/// that starts at 1. Two starts have the same derived key only if they have the same salt. For a million starts (2^20), the probability is
-/// below 2^-88. After 2^32 texts, the limit of SP 800-38D §8.3, a new salt is generated. The salt and the counter are stored with each
-/// text. Random nonces of 96 bits would be simpler, but then a data key could encrypt only 2^32 texts in total. A busy log reaches this
-/// number in less than a day.</para>
-/// <para>There is one exception: a virtual machine that is restored from an image of its memory uses old counter values again. Change the
-/// data key after such a restore.</para>
+/// Encrypts a log with AES-256-GCM (NIST SP 800-38D). It encrypts with the current data key and can decrypt with any added key. This class
+/// is thread-safe and does not allocate after a key's first use.
+/// <para>To prevent nonce reuse, data keys never encrypt directly. Each run derives a session key from the data key and a random 16-byte
+/// salt (HKDF with SHA-256, RFC 5869), and uses a counter starting at 1 as the nonce. Both salt and counter are stored with each
+/// ciphertext. The probability of a salt collision in 2^20 runs is below 2^-88. A new salt is generated after 2^32 encryptions, the limit
+/// in SP 800-38D §8.3. Random 96-bit nonces would be simpler, but would apply that limit to the data key itself, and a busy log reaches it
+/// in under a day.</para>
+/// <para>Restoring a virtual machine from a memory image does reuse counter values, so rotate the data key afterward.</para>
 /// </summary>
 public sealed class AesGcmLogCipher : ILogCipher, IDisposable
 {
     /// <summary>The size of a data key: 32 bytes.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const int KeyBytes = 32;
 
@@ -37,21 +35,23 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     private volatile Dictionary<uint, LogDataKey> _keys = [];
     private volatile LogDataKey? _encrypting;
 
-    /// <summary>Creates a cipher without keys. Call <see cref="Add"/> for each key, and <see cref="Use"/> for the current key.</summary>
+    /// <summary>
+    /// Creates a cipher with no keys. Call <see cref="Add"/> for each key, then <see cref="Use"/> to select the current one.
+    /// </summary>
     public AesGcmLogCipher()
         : this(null, LogDataKey.MaxTexts) { }
 
-    /// <summary>Creates a cipher without keys that takes its salts from a given generator.</summary>
-    /// <param name="random">Generates the salts. Null: the generator of the operating system.</param>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Creates a cipher with no keys and a custom salt generator.</summary>
+    /// <param name="random">The salt generator, or null to use the system's random number generator.</param>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public AesGcmLogCipher(IRandomBytes? random)
         : this(random, LogDataKey.MaxTexts) { }
 
-    /// <summary>Creates a cipher with a current key.</summary>
-    /// <param name="keyId">The id of the key; not 0.</param>
+    /// <summary>Creates a cipher that encrypts with the given key.</summary>
+    /// <param name="keyId">The nonzero key id.</param>
     /// <param name="key">The key: <see cref="KeyBytes"/> random bytes.</param>
-    /// <exception cref="ArgumentException">The id is 0, or the key has a wrong length.</exception>
+    /// <exception cref="ArgumentException">The id is 0, or the key has the wrong length.</exception>
     public AesGcmLogCipher(uint keyId, ReadOnlySpan<byte> key)
         : this()
     {
@@ -65,16 +65,16 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         _maxTexts = maxTexts;
     }
 
-    /// <summary>Gets the size of the salt, the counter and the tag together: 40 bytes.</summary>
+    /// <summary>Gets the combined size of the salt, counter and tag, which is 40 bytes.</summary>
     public int Overhead => SaltBytes + NumberBytes + TagBytes;
 
-    /// <summary>Gets the id of the current key, which encrypts new data; 0 if there is none.</summary>
+    /// <summary>Gets the id of the key that encrypts new data, or 0 if there is none.</summary>
     internal uint CurrentKeyId => _encrypting?.Id ?? 0;
 
     /// <summary>Adds a key for decryption. Has no effect if the cipher already has this key.</summary>
-    /// <param name="keyId">The id of the key; not 0.</param>
-    /// <param name="key">The key: <see cref="KeyBytes"/> random bytes. It is copied.</param>
-    /// <exception cref="ArgumentException">The id is 0 or belongs to another key, or the key has a wrong length.</exception>
+    /// <param name="keyId">The nonzero key id.</param>
+    /// <param name="key">The key's <see cref="KeyBytes"/> random bytes, which are copied.</param>
+    /// <exception cref="ArgumentException">The id is 0 or belongs to another key, or the key has the wrong length.</exception>
     public void Add(uint keyId, ReadOnlySpan<byte> key)
     {
         ArgumentOutOfRangeException.ThrowIfZero(keyId);
@@ -99,9 +99,9 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         }
     }
 
-    /// <summary>Makes a key the current key, which encrypts new data.</summary>
-    /// <param name="keyId">The id of a key that the cipher has.</param>
-    /// <exception cref="ArgumentException">The cipher does not have this key.</exception>
+    /// <summary>Selects the key used to encrypt new data.</summary>
+    /// <param name="keyId">The id of a previously added key.</param>
+    /// <exception cref="ArgumentException">The key has not been added.</exception>
     public void Use(uint keyId)
     {
         lock (_lock)
@@ -111,7 +111,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         }
     }
 
-    /// <summary>Removes a key. Data with this key can no longer be decrypted. Has no effect if the cipher does not have this key.</summary>
+    /// <summary>Removes a key, if present. Data encrypted with it can no longer be decrypted.</summary>
     /// <param name="keyId">The id of the key. It must not be the current key.</param>
     /// <exception cref="ArgumentException">The key is the current key.</exception>
     public void Remove(uint keyId)
@@ -186,7 +186,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         }
     }
 
-    /// <summary>Deletes the keys from memory. Do not use the cipher after this call.</summary>
+    /// <summary>Releases all keys. Do not use the cipher after this call.</summary>
     public void Dispose()
     {
         lock (_lock)

@@ -4,14 +4,13 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>A data key of <see cref="AesGcmLogCipher"/>, with the session keys that were derived from it.</summary>
+/// <summary>An <see cref="AesGcmLogCipher"/> data key and the session keys derived from it.</summary>
 internal sealed class LogDataKey : IDisposable
 {
-    // NIST SP 800-38D §8.3 allows 2^32 texts under a key.
+    // NIST SP 800-38D §8.3 allows 2^32 encryptions per key.
     internal const ulong MaxTexts = 1UL << 32;
 
-    // The log contains records with one session for each start since its oldest record. Above this limit, session keys are derived again,
-    // which is slow but correct.
+    // Limits the session key cache. The log has one session per restart since its oldest record; evicted keys are simply derived again.
     private const int MaxOpened = 64;
     private readonly Lock _lock = new();
     private readonly byte[] _material;
@@ -32,7 +31,7 @@ internal sealed class LogDataKey : IDisposable
 
     internal bool HasMaterial(ReadOnlySpan<byte> material) => CryptographicOperations.FixedTimeEquals(_material, material);
 
-    /// <summary>Gets the session that encrypts new data, and a counter value that was never used in this session.</summary>
+    /// <summary>Returns the current encryption session and an unused counter value for it.</summary>
     internal LogKeySession Next(out ulong number)
     {
         while (true)
@@ -112,9 +111,7 @@ internal sealed class LogDataKey : IDisposable
     }
 }
 
-/// <summary>
-/// A key that was derived from a data key and a salt. It keeps some AES-GCM objects for reuse. Each of them serves one thread at a time.
-/// </summary>
+/// <summary>A session key derived from a data key and a salt. Pools AES-GCM instances, which are not thread-safe.</summary>
 internal sealed class LogKeySession : IDisposable
 {
     private const int MaxIdle = 4;
@@ -132,7 +129,7 @@ internal sealed class LogKeySession : IDisposable
 
     internal byte[] Salt { get; }
 
-    /// <summary>Gets the next counter value. Each text of this session has a different value.</summary>
+    /// <summary>Returns the next counter value, which is unique within this session.</summary>
     internal ulong NextNumber() => (ulong)Interlocked.Increment(ref _numbers);
 
     internal AesGcm Take()
@@ -161,7 +158,7 @@ internal sealed class LogKeySession : IDisposable
         aes.Dispose();
     }
 
-    /// <summary>Closes the session. Encryption and decryption that are in progress can still finish.</summary>
+    /// <summary>Closes the session, allowing in-flight operations to finish.</summary>
     public void Dispose()
     {
         _closed = true;

@@ -5,11 +5,11 @@ using System.Security.Cryptography;
 
 namespace Swarm.Raft.Internal;
 
-/// <summary>The random generator of the operating system. It has no state.</summary>
+/// <summary>The operating system's cryptographic random number generator.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class SystemRandomBytes : IRandomBytes
 {
-    /// <summary>The only instance.</summary>
+    /// <summary>The singleton instance.</summary>
     public static readonly SystemRandomBytes Instance = new();
 
     private SystemRandomBytes() { }

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>Converts the exceptions of .NET's file methods to <see cref="LogIOException"/>.</summary>
+/// <summary>Converts .NET file I/O exceptions to <see cref="LogIOException"/>.</summary>
 internal static class DiskErrors
 {
     private const int NoSuchFile = 2;
@@ -12,7 +12,7 @@ internal static class DiskErrors
     private const int MaxErrorNumber = 4095;
 
     /// <summary>
-    /// Returns whether an exception is an error of a file method. .NET reports a file that is too large as an argument out of range.
+    /// Returns whether an exception represents a file I/O error. .NET reports "file too large" as <c>ArgumentOutOfRangeException</c>.
     /// </summary>
     internal static bool IsDisk(Exception e) =>
         e is (IOException and not LogIOException) or UnauthorizedAccessException or ArgumentOutOfRangeException or NotSupportedException;

@@ -2,34 +2,33 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// An open file that is read and written at offsets. Written data is visible to readers immediately. It is durable after
-/// <see cref="Flush"/>. Before that, a power failure can keep any part of it. Only one thread can write at a time. Errors are
-/// <see cref="LogIOException"/>.
+/// An open random-access file. Writes are visible immediately, but a power failure can lose any part of them until <see cref="Flush"/>
+/// returns. Only one thread may write at a time. Failures throw <see cref="LogIOException"/>.
 /// </summary>
 public interface IBlockFile : IDisposable
 {
-    /// <summary>Gets the path with which the file was opened, for messages.</summary>
+    /// <summary>Gets the path used to open the file, for error messages.</summary>
     string Path { get; }
 
     /// <summary>Gets the size in bytes.</summary>
     long Length { get; }
 
-    /// <summary>Reads data.</summary>
+    /// <summary>Reads data at the given offset.</summary>
     /// <param name="offset">The position of the first byte.</param>
-    /// <param name="into">Receives the data.</param>
-    /// <returns>The number of bytes read. It is less than the length of the span only at the end of the file.</returns>
+    /// <param name="into">The buffer to read into.</param>
+    /// <returns>The number of bytes read, which is less than requested only at the end of the file.</returns>
     int ReadAt(long offset, Span<byte> into);
 
-    /// <summary>Writes data. The file grows if it is too short.</summary>
+    /// <summary>Writes data at the given offset, extending the file if necessary.</summary>
     /// <param name="offset">The position of the first byte.</param>
     void WriteAt(long offset, ReadOnlySpan<byte> data);
 
     /// <summary>
-    /// Makes the content and the length durable. After a failed call, all earlier data can be lost, even if later calls succeed.
+    /// Flushes the file's content and length to disk. If this fails, earlier writes may be lost even if a later flush succeeds.
     /// </summary>
     void Flush();
 
-    /// <summary>Changes the length of the file. New bytes are zero.</summary>
+    /// <summary>Sets the file's length, padding with zeros if it grows.</summary>
     /// <param name="length">The new size in bytes.</param>
     void SetLength(long length);
 }

@@ -4,7 +4,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>A file of the operating system. It is read and written at offsets, without the position of the stream.</summary>
+/// <summary>An operating system file, accessed with positional I/O.</summary>
 internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFile
 {
     private readonly SafeFileHandle _handle = stream.SafeFileHandle;
@@ -64,8 +64,8 @@ internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFi
 
     public void Flush()
     {
-        // FlushToDisk ignores the errors EROFS, EINVAL and ENOTSUP of fsync. But ext4 returns EROFS after it has stopped because of an I/O
-        // error. Then the data in its cache is lost.
+        // FlushToDisk ignores EROFS, EINVAL and ENOTSUP from fsync, but ext4 returns EROFS after aborting on an I/O error, which means that
+        // cached data has been lost.
         if (OperatingSystem.IsLinux())
         {
             if (LibC.SyncData(_handle) < 0)

@@ -3,12 +3,10 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>
-/// The files of the operating system. Only the owner can access new files and directories, also on Windows. It has no state.
-/// </summary>
+/// <summary>The operating system's file system. New files and directories have owner-only access, including on Windows.</summary>
 public sealed class SystemBlockFileSystem : IBlockFileSystem
 {
-    /// <summary>The only instance.</summary>
+    /// <summary>The singleton instance.</summary>
     public static readonly SystemBlockFileSystem Instance = new();
 
     private SystemBlockFileSystem() { }
@@ -113,7 +111,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
     {
         try
         {
-            // On Unix, FileShare.None uses flock. This lock ends with the process, also after a crash.
+            // On Unix, FileShare.None uses flock, which is released when the process exits or crashes.
             SystemBlockFile file = OpenAs(DiskOperation.Lock, path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             return new DirectoryLock(Path.GetDirectoryName(Path.GetFullPath(path))!, file);
         }

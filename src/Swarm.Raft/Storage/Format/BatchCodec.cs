@@ -36,14 +36,14 @@ internal static class BatchCodec
         }
     }
 
-    /// <summary>Reads the number of entries from the start of a possibly damaged batch; 0 if the number is impossible.</summary>
+    /// <summary>Reads the entry count from a possibly corrupt batch. Returns 0 if the count is too large for the batch.</summary>
     internal static int ReadCount(ReadOnlySpan<byte> start, int length)
     {
         uint count = BinaryPrimitives.ReadUInt32LittleEndian(start[4..]);
         return count <= length / EntryOverhead ? (int)count : 0;
     }
 
-    /// <summary>Decodes a batch. The data of the entries is not copied.</summary>
+    /// <summary>Decodes a batch without copying entry payloads.</summary>
     internal static HardState? Read(ArraySegment<byte> body, List<LogEntry> entries, string file, long offset)
     {
         var from = new BodyReader(body, file, offset);

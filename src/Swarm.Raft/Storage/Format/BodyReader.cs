@@ -4,8 +4,8 @@ using System.Buffers.Binary;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Reads consecutive numbers from a record. The CRC of the record is already checked. So if a value is invalid, this program did not write
-/// the record, and the error contains the file.
+/// Reads fields sequentially from a record. Its CRC has already been verified, so an invalid value means that something else wrote it.
+/// Errors include the file name.
 /// </summary>
 internal struct BodyReader(ArraySegment<byte> body, string file, long offset)
 {

@@ -6,22 +6,22 @@ using System.Runtime.InteropServices;
 namespace Swarm.Raft.Internal;
 
 /// <summary>
-/// Calculates CRC-32C (Castagnoli) with the instruction of the CPU, if there is one. The result is not inverted, so that it can be
-/// continued. The instruction takes three cycles, but the CPU can start one in each cycle. So three blocks are processed in parallel.
-/// A table then combines the three results (Gopal and others, "Fast CRC computation for iSCSI polynomial using CRC32 instruction", 2011).
+/// Computes CRC-32C (Castagnoli), with hardware acceleration where available. The result is not inverted, so more data can be appended. The
+/// CPU instruction has a three-cycle latency but can issue every cycle, so three blocks are interleaved and their results combined with a
+/// lookup table (Gopal et al., "Fast CRC computation for iSCSI polynomial using CRC32 instruction", 2011).
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Crc32C
 {
-    /// <summary>The state before the first byte.</summary>
+    /// <summary>The initial CRC value.</summary>
     public const uint Start = uint.MaxValue;
 
     private const int Block = 128;
 
-    // Contains the effect of a block of zeros on each byte of a CRC.
+    // Lookup tables, one per CRC byte, that advance a CRC over a block of zeros.
     private static readonly uint[] Skip = MakeSkip();
 
-    /// <summary>Adds bytes to a state, and returns the new state.</summary>
+    /// <summary>Returns a running CRC updated with the given bytes.</summary>
     public static uint Append(uint crc, ReadOnlySpan<byte> data)
     {
         if (BitConverter.IsLittleEndian)
@@ -75,7 +75,7 @@ public static class Crc32C
                 sum = BitOperations.Crc32C(sum, 0ul);
             }
 
-            // Add the effect of this bit to all values of the byte that contain it.
+            // XOR this bit's contribution into every byte value that has the bit set.
             int place = bit / 8 * 256;
             for (int value = 0; value < 256; value++)
             {

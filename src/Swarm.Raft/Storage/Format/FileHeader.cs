@@ -5,14 +5,13 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The first 32 bytes of a segment or snapshot. They are never encrypted: magic (8), version (4), length (4), number (8), previous (4),
-/// CRC-32C of these fields (4). This CRC is the initial value for the CRCs of all records in the file. So a record is valid only in its own
-/// file.
+/// The unencrypted 32-byte header of a segment or snapshot: magic (8), version (4), length (4), number (8), previous (4), CRC-32C (4). Its
+/// CRC seeds the CRC of every record, which ties the records to this file.
 /// </summary>
-/// <param name="Magic">The type of the file.</param>
-/// <param name="Number">Segment: its position in the log, from 1. Snapshot: its last entry.</param>
-/// <param name="Previous">Segment: the CRC of the last record of the previous segment; 0 for the first segment.</param>
-/// <param name="Length">Segment: the bytes that were prepared for it. The file is never shorter. Snapshot: 0.</param>
+/// <param name="Magic">Identifies the file type.</param>
+/// <param name="Number">A segment's one-based sequence number, or a snapshot's last index.</param>
+/// <param name="Previous">For a segment, the CRC of the previous segment's last record, or 0 if it is the first.</param>
+/// <param name="Length">A segment's preallocated (and therefore minimum) size in bytes, or 0 for a snapshot.</param>
 internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previous, uint Length = 0)
 {
     internal const int Size = 32;
@@ -37,8 +36,8 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
         return crc;
     }
 
-    /// <summary>Reads and checks the header.</summary>
-    /// <exception cref="LogCorruptedException">The header is damaged, or has a later version.</exception>
+    /// <summary>Reads and validates the header.</summary>
+    /// <exception cref="LogCorruptedException">The header is corrupt or has an unsupported version.</exception>
     internal static FileHeader Read(ReadOnlySpan<byte> from, ulong magic, string file, out uint crc)
     {
         if (from.Length < Size)

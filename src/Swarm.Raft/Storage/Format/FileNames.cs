@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The names of the files in a directory. Numbers have 16 hexadecimal digits, so that names and numbers have the same order. Files with the
-/// extension <c>.tmp</c> are incomplete. The next start deletes them.
+/// File names in a data directory. Numbers are padded to 16 hex digits so that names sort numerically. <c>.tmp</c> files are incomplete and
+/// are deleted at startup.
 /// </summary>
 internal static class FileNames
 {

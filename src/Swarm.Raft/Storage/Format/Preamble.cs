@@ -5,8 +5,8 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The first record of a segment. It contains the owner, the hard state, the snapshot, and the last entry of the log. So earlier segments
-/// can be deleted.
+/// The first record of a segment. It repeats the log's identity, hard state, snapshot mark and last position, so that earlier segments can
+/// be deleted.
 /// </summary>
 internal readonly record struct Preamble(LogIdentity Identity, HardState HardState, SnapshotMark Mark, ulong LastIndex, ulong LastTerm)
 {

@@ -4,9 +4,7 @@ using System.Security.Cryptography;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>
-/// Creates records in place: encrypts their content and links them by their CRCs. Each written file has its own instance.
-/// </summary>
+/// <summary>Encrypts records in place and chains them by CRC. Use one instance per file.</summary>
 internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong number, uint seed, uint last)
 {
     private const int AssociatedSize = 17;
@@ -14,17 +12,17 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
     /// <summary>The CRC of the previous record.</summary>
     internal uint Last { get; private set; } = last;
 
-    /// <summary>The id of the last used key.</summary>
+    /// <summary>The id of the most recently used key.</summary>
     internal uint KeyId { get; private set; }
 
-    /// <summary>Gets the size of a record on the disk, for a given size of its content.</summary>
+    /// <summary>Returns the on-disk size of a record with the given body size.</summary>
     internal int Total(int body) => RecordHeader.Total(body + cipher.Overhead);
 
-    /// <summary>Completes a record. Its content must already be in the buffer, after the space for the header.</summary>
-    /// <param name="record">The complete record, with <see cref="Total"/> bytes.</param>
-    /// <param name="body">The size of its content in bytes.</param>
-    /// <param name="kind">The kind of the record.</param>
-    /// <param name="offset">The position of the record in the file.</param>
+    /// <summary>Finalizes a record whose body is already in the buffer, after the space reserved for the header.</summary>
+    /// <param name="record">The buffer for the whole record, <see cref="Total"/> bytes long.</param>
+    /// <param name="body">The body size in bytes.</param>
+    /// <param name="kind">The record type.</param>
+    /// <param name="offset">The record's file offset.</param>
     /// <param name="durable">The position up to which the file is durable.</param>
     internal void Encrypt(Span<byte> record, int body, RecordKind kind, long offset, long durable)
     {
@@ -46,8 +44,8 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
         BinaryPrimitives.WriteUInt32LittleEndian(record, Last);
     }
 
-    /// <summary>Decrypts the content of a record in place.</summary>
-    /// <returns>The content.</returns>
+    /// <summary>Decrypts a record's payload in place.</summary>
+    /// <returns>The plaintext body.</returns>
     internal static ArraySegment<byte> Decrypt(
         ILogCipher cipher,
         byte[] payload,
@@ -87,7 +85,7 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
         return new ArraySegment<byte>(payload, 0, length - cipher.Overhead);
     }
 
-    // Include the position, so that a record cannot be decrypted after it was moved to another position or file.
+    // Authenticate the location, so that a record moved to another offset or file fails to decrypt.
     private static void Bind(Span<byte> associated, RecordKind kind, ulong number, long offset)
     {
         associated[0] = (byte)kind;

@@ -5,23 +5,24 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The 24 bytes before the payload of each record: CRC (4), length of the payload (4), previous (4), key (4), durable (4), kind (1), zeros
-/// (3). The encrypted payload follows, and then zeros up to a multiple of 8. The CRC-32C starts with the CRC of the file header. It covers
-/// the complete record except itself. <see cref="Previous"/> links the records: it is the CRC of the previous record, or of the file
-/// header. So a valid record can be recognized at any position, and the links show its place in the order.
+/// The 24-byte record header: CRC (4), payload length (4), previous (4), key (4), durable (4), kind (1), zeros (3). The encrypted payload
+/// follows, zero-padded to a multiple of 8. The CRC-32C is seeded with the file header's CRC and covers the rest of the record, so records
+/// can be validated independently. <see cref="Previous"/> establishes their order by holding the CRC of the preceding record or file
+/// header.
 /// </summary>
 /// <param name="Length">The size of the payload in bytes.</param>
 /// <param name="Previous">The CRC of the previous record.</param>
 /// <param name="KeyId">The id of the key that encrypts the payload.</param>
-/// <param name="Durable">The position up to which the file was durable when this record was written. It shows whether a damaged record was
-/// durable or only incomplete.</param>
-/// <param name="Kind">The kind of the record.</param>
+/// <param name="Durable">
+/// The offset up to which the file was durable when this record was written. Recovery uses it to tell corruption from a torn write.
+/// </param>
+/// <param name="Kind">The record type.</param>
 internal readonly record struct RecordHeader(int Length, uint Previous, uint KeyId, long Durable, RecordKind Kind)
 {
     internal const int Size = 24;
     internal const int Alignment = 8;
 
-    // The limit is the maximum size of an array. Entries are much smaller.
+    // Bounded by the maximum array size. Real entries are much smaller.
     internal const int MaxLength = 0x7fff_0000;
 
     internal static int Total(int length) => (Size + length + Alignment - 1) & ~(Alignment - 1);
@@ -36,7 +37,7 @@ internal readonly record struct RecordHeader(int Length, uint Previous, uint Key
         BinaryPrimitives.WriteUInt32LittleEndian(to[20..], (uint)Kind);
     }
 
-    /// <summary>Reads a possible header. Returns false if the bytes are not a header.</summary>
+    /// <summary>Parses a header, or returns false if the bytes cannot be one.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> from, out RecordHeader header)
     {
         header = default;
@@ -64,22 +65,22 @@ internal readonly record struct RecordHeader(int Length, uint Previous, uint Key
     internal static uint Sum(ReadOnlySpan<byte> record, uint seed) => Crc32C.Append(Crc32C.Append(seed, record[4..8]), record[8..]);
 }
 
-/// <summary>The kind of a record. 0 is not a kind, so zeros are never a valid record.</summary>
+/// <summary>The record type. 0 is unused, so zeroed space never parses as a record.</summary>
 internal enum RecordKind : byte
 {
-    /// <summary>The first record of each segment, with the owner and the state of the log (<see cref="Preamble"/>).</summary>
+    /// <summary>The first record of each segment, with the log's identity and state (<see cref="Preamble"/>).</summary>
     Preamble = 1,
 
-    /// <summary>Entries, a hard state, or both, which became durable together (<see cref="BatchCodec"/>).</summary>
+    /// <summary>Entries, a hard state, or both, persisted atomically (<see cref="BatchCodec"/>).</summary>
     Batch = 2,
 
-    /// <summary>The log now starts with a durable snapshot (<see cref="SnapshotMark"/>).</summary>
+    /// <summary>Marks a durable snapshot as the new start of the log (<see cref="SnapshotMark"/>).</summary>
     Mark = 3,
 
-    /// <summary>The log was closed normally. This record only proves that everything before it was durable.</summary>
+    /// <summary>Marks a clean shutdown, proving that all preceding records were durable.</summary>
     Close = 4,
 
-    /// <summary>The first record of a snapshot, with its description.</summary>
+    /// <summary>The first record of a snapshot, with its metadata.</summary>
     SnapshotHead = 16,
 
     /// <summary>A chunk of the snapshot's content.</summary>

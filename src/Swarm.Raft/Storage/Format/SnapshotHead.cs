@@ -4,9 +4,8 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The first and the last record of a snapshot. The first record: index, term (8 each), flags (4; bit 0: auto-leave), four counts (4 each),
-/// then the ids of voters, learners, outgoing voters and next learners (8 each). The last record: number of bytes and chunks of the content
-/// (8 each).
+/// Encodes a snapshot's header and trailer records. Header: index, term (8 bytes each), flags (4; bit 0: auto-leave), four counts (4 each),
+/// then the ids of voters, learners, outgoing voters and next learners (8 each). Trailer: content length and chunk count (8 each).
 /// </summary>
 internal static class SnapshotHead
 {

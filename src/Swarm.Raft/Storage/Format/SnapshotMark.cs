@@ -3,13 +3,11 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>A snapshot with which the log starts.</summary>
-/// <param name="Index">The last entry of the snapshot; 0 for no snapshot.</param>
-/// <param name="Term">The term of that entry.</param>
-/// <param name="KeepFrom">The first entry that the log keeps, for members that are slightly behind; at most the entry after the
-/// snapshot.</param>
-/// <param name="Replaces">True if the snapshot came from the leader and replaces the complete log. Entries before this record are then
-/// invalid.</param>
+/// <summary>Identifies the snapshot that the log starts from.</summary>
+/// <param name="Index">The snapshot's last index, or 0 if there is no snapshot.</param>
+/// <param name="Term">The term at that index.</param>
+/// <param name="KeepFrom">The first index retained for lagging members, at most the snapshot index plus one.</param>
+/// <param name="Replaces">True if the snapshot came from the leader and invalidates all entries written before this record.</param>
 internal readonly record struct SnapshotMark(ulong Index, ulong Term, ulong KeepFrom, bool Replaces)
 {
     internal const int Size = 32;

@@ -16,7 +16,7 @@ public ref struct SpanWriter(Span<byte> to)
         _rest = _rest[1..];
     }
 
-    /// <summary>Writes four bytes.</summary>
+    /// <summary>Writes a 32-bit unsigned integer.</summary>
     public void WriteUInt32(uint value)
     {
         BinaryPrimitives.WriteUInt32LittleEndian(_rest, value);
@@ -29,7 +29,7 @@ public ref struct SpanWriter(Span<byte> to)
         _rest = _rest[8..];
     }
 
-    /// <summary>Writes the bytes as they are.</summary>
+    /// <summary>Writes raw bytes.</summary>
     public void WriteBytes(ReadOnlySpan<byte> value)
     {
         value.CopyTo(_rest);

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>
-/// The sizes of the latest entries. They decide when a snapshot is due, and how many entries are kept before it. Thread-safe.
-/// </summary>
+/// <summary>Tracks the sizes of recent entries, to decide when to take a snapshot and how many entries to retain. Thread-safe.</summary>
 internal sealed class EntrySizes
 {
     private readonly Lock _lock = new();
@@ -14,7 +12,7 @@ internal sealed class EntrySizes
     private ulong _countedTo;
     private long _counted;
 
-    /// <summary>Adds the sizes of entries. They replace all old entries with the same or a higher index.</summary>
+    /// <summary>Records entry sizes, replacing any at the same or a higher index.</summary>
     internal void Put(ReadOnlySpan<LogEntry> entries)
     {
         if (entries.IsEmpty)
@@ -60,8 +58,8 @@ internal sealed class EntrySizes
     }
 
     /// <summary>
-    /// Gets the size of the entries after <paramref name="behind"/> up to <paramref name="to"/>. Fast if the next call only increases
-    /// <paramref name="to"/>.
+    /// Returns the total size of the entries from <paramref name="behind"/> (exclusive) to <paramref name="to"/> (inclusive). Computed
+    /// incrementally when only <paramref name="to"/> has grown since the last call.
     /// </summary>
     internal long Bytes(ulong behind, ulong to)
     {
@@ -83,7 +81,7 @@ internal sealed class EntrySizes
         }
     }
 
-    /// <summary>Gets the first entry to keep before a snapshot.</summary>
+    /// <summary>Returns the first index to retain when compacting to a snapshot.</summary>
     internal ulong KeepFrom(ulong snapshot, int maxEntries, long maxBytes)
     {
         lock (_lock)

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Files that are no longer needed. They are deleted one at a time when there is time, because the deletion of a large file can take longer
-/// than several appends. If a crash restores some of them, the next start deletes them. Thread-safe.
+/// Defers the deletion of obsolete files, because deleting a large one can take longer than several appends. Any that survive a crash are
+/// deleted at startup. Thread-safe.
 /// </summary>
 internal sealed class FileDeletionQueue(IBlockFileSystem fileSystem)
 {
@@ -58,8 +58,7 @@ internal sealed class FileDeletionQueue(IBlockFileSystem fileSystem)
             }
         }
 
-        // Delete without the lock, because this may take long. The file stays in the queue until it is deleted. If two threads delete it,
-        // the second deletion has no effect.
+        // Deletion can be slow, so do it outside the lock and dequeue afterward. It is harmless if two threads delete the same file.
         fileSystem.Delete(file.Path);
         NoteRemoval();
         lock (_lock)
@@ -74,10 +73,10 @@ internal sealed class FileDeletionQueue(IBlockFileSystem fileSystem)
         }
     }
 
-    /// <summary>Notes that a file was deleted, and that a power failure could restore it.</summary>
+    /// <summary>Records a deletion that is not yet durable.</summary>
     internal void NoteRemoval() => Volatile.Write(ref _unsynced, 1);
 
-    /// <summary>Makes the deletions durable, if they are not durable yet.</summary>
+    /// <summary>Syncs the directory if any deletions are not yet durable.</summary>
     internal void SyncRemovals(string directory)
     {
         if (Interlocked.Exchange(ref _unsynced, 0) != 0)

@@ -5,27 +5,29 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// A position up to which the log was durable. It is stored in a file of its own, because the log cannot show that its end is missing. So
-/// damage to the last write differs from an incomplete write. It is the persist record of Alagappan et al., "Protocol-Aware Recovery for
-/// Consensus-Based Storage" (FAST 2018), §3.3.3.
+/// The position up to which the log is known to be durable. It is kept in a separate file so that recovery can tell a missing or corrupt
+/// tail from a torn write. This is the persist record from Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST
+/// 2018), §3.3.3.
 /// </summary>
-/// <param name="Segment">The number of the segment.</param>
-/// <param name="Offset">The position in this segment.</param>
-/// <param name="Chain">The CRC of the record before this position. The segments of an earlier log have the same names, but other CRCs.</param>
+/// <param name="Segment">The segment number.</param>
+/// <param name="Offset">The offset within the segment.</param>
+/// <param name="Chain">
+/// The CRC of the preceding record, which distinguishes this log from an earlier one with the same segment names.
+/// </param>
 internal readonly record struct LogEnd(ulong Segment, long Offset, uint Chain)
 {
     internal const int Size = 24;
 
-    /// <summary>Gets the position before the first segment. A new log stores it first, so a log never lacks this file.</summary>
+    /// <summary>Gets the position before the first segment. A new log writes this first, so the file always exists.</summary>
     internal static LogEnd Start => default;
 
     internal bool IsDiscarded => Segment == ulong.MaxValue;
 
-    /// <summary>Gets the position that no log reaches. It is stored while the files of a damaged log are moved.</summary>
-    /// <param name="nextChain">The start of the chain of the next log.</param>
+    /// <summary>Returns the sentinel position that is stored while a corrupt log is being moved aside.</summary>
+    /// <param name="nextChain">The initial CRC chain value for the next log.</param>
     internal static LogEnd Discarded(uint nextChain) => new(ulong.MaxValue, 0, nextChain);
 
-    /// <summary>Reads the position of a directory. Null if its file is missing or damaged.</summary>
+    /// <summary>Reads the position stored in a directory, or returns null if the file is missing or corrupt.</summary>
     internal static LogEnd? Read(IBlockFileSystem files, string directory)
     {
         string path = Path.Combine(directory, FileNames.End);
@@ -48,7 +50,7 @@ internal readonly record struct LogEnd(ulong Segment, long Offset, uint Chain)
             : null;
     }
 
-    /// <summary>Replaces the file of a directory. It is durable on return.</summary>
+    /// <summary>Durably replaces the position file in a directory.</summary>
     internal void Replace(IBlockFileSystem files, string directory)
     {
         string path = Path.Combine(directory, FileNames.End);
@@ -62,7 +64,7 @@ internal readonly record struct LogEnd(ulong Segment, long Offset, uint Chain)
         files.SyncDirectory(directory);
     }
 
-    /// <summary>Overwrites the position in its file. It lies in one sector, so a power failure leaves the old or the new one.</summary>
+    /// <summary>Overwrites the position in place. It fits in one sector, so the write is atomic even if power fails.</summary>
     internal void Write(IBlockFile file)
     {
         Span<byte> bytes = stackalloc byte[Size];

@@ -2,13 +2,13 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Reads the segments of a log at the start.
-/// <para>Every segment except the last one was durable before the next one got its name. So all its records must be valid, and the next
-/// segment must continue its chain of CRCs. The last segment can have an incomplete end, because of writes during a power failure. Each of
-/// their sectors may be written or not. So everything after the first invalid record is truncated.</para>
-/// <para>But the start fails if the disk has lost durable data, because the member could have lost a vote or an acknowledged entry. Three
-/// things show this: a later record of the file, the <see cref="LogEnd"/>, and a file that is shorter than it was prepared. One case remains:
-/// a power failure leaves an earlier <see cref="LogEnd"/>, and all records after it are damaged or replaced by zeros.</para>
+/// Reads the log segments at startup.
+/// <para>Each segment is flushed before the next is renamed into place, so all but the last must be fully valid and form an unbroken CRC
+/// chain. A power failure can leave the last with a torn tail, in which any sector may be missing, so it is truncated at the first invalid
+/// record.</para>
+/// <para>Startup fails if durable data has been lost, because it may have included a vote or an acknowledged entry. The loss is detected
+/// from a later record, the <see cref="LogEnd"/>, or a file shorter than its preallocated size. It goes undetected only if a power failure
+/// leaves a stale <see cref="LogEnd"/> and every record after that position is corrupt or zeroed.</para>
 /// </summary>
 internal sealed class LogRecovery
 {
@@ -28,19 +28,19 @@ internal sealed class LogRecovery
 
     internal List<SegmentInfo> Segments { get; } = [];
 
-    /// <summary>Segments that are no longer needed. Their deletion was in progress.</summary>
+    /// <summary>Obsolete segments whose deletion was interrupted.</summary>
     internal List<string> Leftovers { get; } = [];
 
     /// <summary>The end of the last segment's records.</summary>
     internal long End { get; private set; }
 
-    /// <summary>The position up to which later records prove that the last segment was durable.</summary>
+    /// <summary>The offset up to which the last segment's records prove that it was durable.</summary>
     internal long ProvenDurable { get; private set; }
 
-    /// <summary>The first byte after <see cref="End"/> that is not zero; the length of the file if there is none.</summary>
+    /// <summary>The offset of the first nonzero data after <see cref="End"/>, or the file length if there is none.</summary>
     internal long GarbageStart { get; private set; }
 
-    /// <summary>The size of the data after <see cref="End"/>, and the number of its entries that can still be recognized.</summary>
+    /// <summary>The number of bytes and recognizable entries after <see cref="End"/>.</summary>
     internal (long Bytes, int Entries) Tail { get; private set; }
 
     /// <summary>True if the log was closed normally.</summary>
@@ -49,18 +49,18 @@ internal sealed class LogRecovery
     /// <summary>The length of the last segment.</summary>
     internal long FileLength { get; private set; }
 
-    /// <summary>The length that the last segment had when it got its name.</summary>
+    /// <summary>The preallocated length of the last segment.</summary>
     internal long PreparedLength { get; private set; }
 
-    /// <summary>The damage at the end of the log that was accepted; null if there is none.</summary>
+    /// <summary>The tail corruption that was tolerated, if any.</summary>
     internal LogCorruptedException? LostEnd { get; private set; }
 
     internal uint Seed { get; private set; }
 
     internal uint Chain { get; private set; }
 
-    /// <summary>Reads the log of a directory.</summary>
-    /// <returns>The log; null if there is none.</returns>
+    /// <summary>Reads the log in a directory.</summary>
+    /// <returns>The log, or null if there is none.</returns>
     internal static LogRecovery? Read(
         IBlockFileSystem files,
         string directory,

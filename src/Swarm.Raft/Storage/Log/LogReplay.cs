@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>Builds the state of the log from its records, in order.</summary>
+/// <summary>Rebuilds the log's state by replaying its records in order.</summary>
 internal sealed class LogReplay
 {
     private readonly List<LogEntry> _entries = [];
@@ -16,10 +16,10 @@ internal sealed class LogReplay
 
     internal SnapshotMark Mark { get; private set; } = SnapshotMark.None;
 
-    /// <summary>The entry before the first available entry.</summary>
+    /// <summary>The index just before the first available entry.</summary>
     internal ulong BaseIndex { get; private set; }
 
-    /// <summary>The term of that entry; 0 if it is unknown.</summary>
+    /// <summary>The term at the base index, or 0 if unknown.</summary>
     internal ulong BaseTerm { get; private set; }
 
     internal ulong LastIndex => BaseIndex + (ulong)_entries.Count;
@@ -28,7 +28,7 @@ internal sealed class LogReplay
 
     internal ReadOnlySpan<LogEntry> Entries => CollectionsMarshal.AsSpan(_entries);
 
-    /// <summary>Starts a segment, and checks that it continues the log.</summary>
+    /// <summary>Begins replaying a segment, verifying that it follows on from the previous one.</summary>
     internal void Begin(in Preamble preamble, string file)
     {
         if (_identity is null)
@@ -92,7 +92,7 @@ internal sealed class LogReplay
         Mark = mark;
     }
 
-    /// <summary>Gets the term of an entry; 0 if it is unknown.</summary>
+    /// <summary>Returns an entry's term, or 0 if unknown.</summary>
     internal ulong TermOf(ulong index)
     {
         if (index == BaseIndex)
@@ -118,7 +118,7 @@ internal sealed class LogReplay
 
         if (first <= BaseIndex)
         {
-            // A snapshot contains the entries before this one, so their segments were deleted. This batch replaces some of those entries.
+            // This batch overwrites entries from segments that have since been deleted. A snapshot covers everything before it.
             _entries.Clear();
             BaseIndex = first - 1;
             BaseTerm = 0;

@@ -13,12 +13,12 @@ internal sealed class RecordReader : IDisposable
     private byte[] _reused = [];
 
     /// <summary>Opens a file and reads its header.</summary>
-    /// <param name="file">The file. It is closed together with this reader.</param>
-    /// <param name="magic">The expected type of the file.</param>
+    /// <param name="file">The file, which this reader disposes.</param>
+    /// <param name="magic">The expected magic number.</param>
     /// <param name="cipher">Decrypts the records.</param>
     /// <param name="windowBytes">The number of bytes to read at a time.</param>
-    /// <param name="reuse">True if each record can overwrite the content of the previous one in memory.</param>
-    /// <exception cref="LogCorruptedException">The header is damaged.</exception>
+    /// <param name="reuse">True to reuse one buffer for all record bodies.</param>
+    /// <exception cref="LogCorruptedException">The header is corrupt.</exception>
     internal RecordReader(IBlockFile file, ulong magic, ILogCipher cipher, int windowBytes, bool reuse)
     {
         _cipher = cipher;
@@ -52,9 +52,7 @@ internal sealed class RecordReader : IDisposable
     /// <summary>The CRC of the last record.</summary>
     internal uint Chain { get; private set; }
 
-    /// <summary>
-    /// Reads the record at <see cref="Position"/>. Returns false if there is no valid record that follows the previous one.
-    /// </summary>
+    /// <summary>Reads the record at <see cref="Position"/>. Returns false if it is invalid or breaks the CRC chain.</summary>
     /// <exception cref="LogCorruptedException">The CRC is correct, but the record cannot be decrypted.</exception>
     /// <exception cref="LogKeyException">The cipher does not have the key.</exception>
     internal bool TryNext(out RecordHeader header, out ArraySegment<byte> body)
@@ -74,10 +72,10 @@ internal sealed class RecordReader : IDisposable
     }
 
     /// <summary>
-    /// Searches for a record that proves that an earlier position was durable. Other later records prove nothing, because they may have
-    /// been written at the same time as the lost data.
+    /// Finds a later record that proves the given offset was durable. Merely coming later is not proof, because it may have been part of
+    /// the same torn write.
     /// </summary>
-    /// <returns>The position of the record; null if there is none.</returns>
+    /// <returns>The record's offset, or null if there is none.</returns>
     internal long? FindLaterDurableRecord(long place)
     {
         for (long at = place + RecordHeader.Alignment; at + RecordHeader.Size <= Length; at += RecordHeader.Alignment)
@@ -99,8 +97,7 @@ internal sealed class RecordReader : IDisposable
     }
 
     /// <summary>
-    /// Gets the position of the first byte that is not zero, rounded down to a possible start of a record; the length of the file if there
-    /// is none.
+    /// Returns the offset of the next nonzero byte, rounded down to the record alignment, or the file length if there is none.
     /// </summary>
     internal long SkipZeros(long from)
     {
@@ -124,14 +121,14 @@ internal sealed class RecordReader : IDisposable
         return Length;
     }
 
-    /// <summary>Returns the size of the data from a position to the last record, and counts its entries.</summary>
+    /// <summary>Counts the bytes and entries from the given offset through the last record.</summary>
     internal (long Bytes, int Entries) MeasureTail(long from)
     {
         long end = from;
         int entries = 0;
         for (long at = from; at < Length; at = SkipZeros(end))
         {
-            // The first record is damaged, but its header may be complete. Encrypted records do not show their number of entries.
+            // The first record is corrupt, but its header may be intact. Entries in encrypted records cannot be counted.
             ReadOnlySpan<byte> start = _window.Get(at, RecordHeader.Size + BatchCodec.CountEnd);
             int count =
                 start.Length == RecordHeader.Size + BatchCodec.CountEnd
@@ -188,7 +185,7 @@ internal sealed class RecordReader : IDisposable
     }
 }
 
-/// <summary>Reads a file from start to end through one buffer. The buffer grows to the size of the largest request.</summary>
+/// <summary>Buffers sequential reads from a file. The buffer grows to fit the largest request.</summary>
 internal sealed class FileWindow(IBlockFile file, int bytes) : IDisposable
 {
     private byte[] _buffer = [];
@@ -199,7 +196,7 @@ internal sealed class FileWindow(IBlockFile file, int bytes) : IDisposable
 
     internal string Path => file.Path;
 
-    /// <summary>Gets bytes of the file; fewer bytes at the end of the file. The result is valid until the next call.</summary>
+    /// <summary>Returns a range of bytes, truncated at the end of the file. The span is valid until the next call.</summary>
     internal ReadOnlySpan<byte> Get(long offset, int count)
     {
         count = (int)Math.Clamp(Length - offset, 0, count);

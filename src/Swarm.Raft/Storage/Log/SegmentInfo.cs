@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>A segment on the disk.</summary>
-/// <param name="number">The number of the segment.</param>
+/// <summary>Describes a segment file.</summary>
+/// <param name="number">The segment number.</param>
 /// <param name="path">The file.</param>
-/// <param name="baseIndex">The last entry of the log when the segment was created. Earlier segments are needed only for entries up to this
-/// one.</param>
+/// <param name="baseIndex">
+/// The log's last index when the segment was created. Earlier segments are needed only for entries up to this index.
+/// </param>
 internal sealed class SegmentInfo(ulong number, string path, ulong baseIndex)
 {
     private readonly List<uint> _keys = [];

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Prepares the next segment before it is needed: fills it with zeros and makes it durable. So an append changes neither the length nor the
-/// blocks of the file. It needs one data write, and never fails because the disk is full. Safe for use by two threads.
+/// Preallocates the next segment by zero-filling and flushing it. Appends then change no file length or block allocation, so they take a
+/// single write and cannot run out of disk space. Safe for use by two threads.
 /// </summary>
 internal sealed class SegmentPreparer(IBlockFileSystem files, string directory, int bytes) : IDisposable
 {
@@ -15,11 +15,12 @@ internal sealed class SegmentPreparer(IBlockFileSystem files, string directory, 
     private long _filled;
     private long _targetBytes = bytes;
 
-    /// <summary>The number of bytes that are prepared.</summary>
+    /// <summary>The number of bytes preallocated so far.</summary>
     internal long Bytes => Interlocked.Read(ref _filled);
 
     /// <summary>
-    /// The planned size of the next segment, at least the normal size. The segment can be smaller if there is not enough time.
+    /// The target size of the next segment, never less than the configured size. A segment that is needed early may fall short of the
+    /// target.
     /// </summary>
     internal long TargetBytes
     {
@@ -27,8 +28,8 @@ internal sealed class SegmentPreparer(IBlockFileSystem files, string directory, 
         set => Interlocked.Exchange(ref _targetBytes, Math.Max(bytes, value));
     }
 
-    /// <summary>Prepares a part of the next segment, and makes it durable.</summary>
-    /// <param name="maxBytes">The maximum size of this part in bytes.</param>
+    /// <summary>Preallocates and flushes part of the next segment.</summary>
+    /// <param name="maxBytes">The maximum number of bytes to write.</param>
     /// <returns>True if there is more to do.</returns>
     internal bool Step(long maxBytes)
     {
@@ -52,7 +53,7 @@ internal sealed class SegmentPreparer(IBlockFileSystem files, string directory, 
         }
     }
 
-    /// <summary>Takes the next segment with its current size, at least the normal size.</summary>
+    /// <summary>Takes the next segment, first extending it to the configured size if necessary.</summary>
     internal IBlockFile Take(out string path)
     {
         lock (_lock)

@@ -3,9 +3,7 @@ using System.Numerics;
 
 namespace Swarm.Raft.Storage;
 
-/// <summary>
-/// Appends records to one segment. They are collected in memory and written together. They are durable after <see cref="Sync"/>.
-/// </summary>
+/// <summary>Appends records to a segment. Writes are buffered, and are not durable until <see cref="Sync"/> is called.</summary>
 internal sealed class SegmentWriter : IDisposable
 {
     private readonly IBlockFile _file;
@@ -16,11 +14,11 @@ internal sealed class SegmentWriter : IDisposable
     private long _written;
     private bool _dirty;
 
-    /// <summary>Continues a segment after its existing records.</summary>
-    /// <param name="file">The segment. All its data is durable.</param>
+    /// <summary>Creates a writer that appends after a segment's existing records.</summary>
+    /// <param name="file">The segment file, which must be fully flushed.</param>
     /// <param name="buffer">An empty buffer for new records.</param>
     /// <param name="encryptor">The encryptor for this file.</param>
-    /// <param name="info">The information about this segment.</param>
+    /// <param name="info">The segment's metadata.</param>
     /// <param name="recordsStart">The position of the first record after the preamble.</param>
     /// <param name="end">The end of the existing records.</param>
     internal SegmentWriter(IBlockFile file, RecordBuffer buffer, RecordEncryptor encryptor, SegmentInfo info, long recordsStart, long end)
@@ -47,12 +45,11 @@ internal sealed class SegmentWriter : IDisposable
     internal uint Chain => _encryptor.Last;
 
     /// <summary>
-    /// Returns whether there is space for a record, and for an empty record after it. This is always true for a segment without records,
-    /// because the file can grow.
+    /// Returns whether a record fits, leaving room for a Close record. An empty segment accepts any size, because the file can grow.
     /// </summary>
     internal bool HasSpace(int body) => Position + _encryptor.Total(body) + _encryptor.Total(0) <= _length || Position == _recordsStart;
 
-    /// <summary>Gets space for the content of a record. Call <see cref="End"/> when the content is complete.</summary>
+    /// <summary>Reserves space for a record body. Fill it, then call <see cref="End"/>.</summary>
     internal Span<byte> Begin(int body)
     {
         int total = _encryptor.Total(body);
@@ -103,12 +100,11 @@ internal sealed class SegmentWriter : IDisposable
 }
 
 /// <summary>
-/// Records that are not written yet. The log uses one array for its complete life. The array grows for a large record, and shrinks again
-/// after it.
+/// Buffers unwritten records, and is reused for the lifetime of the log. It grows to fit a large record and shrinks afterward.
 /// </summary>
 internal sealed class RecordBuffer
 {
-    /// <summary>The maximum size before the buffer is written, in bytes. It limits the memory for large batches.</summary>
+    /// <summary>The size in bytes at which the buffer is written out, which bounds memory use for large batches.</summary>
     internal const int MaxGather = 1024 * 1024;
 
     private const int Initial = 16 * 1024;
@@ -119,7 +115,7 @@ internal sealed class RecordBuffer
 
     internal ReadOnlySpan<byte> Written => _bytes.AsSpan(0, Count);
 
-    /// <summary>Gets space for one more record. Call <see cref="Commit"/> when the record is complete.</summary>
+    /// <summary>Reserves space for a record. Fill it, then call <see cref="Commit"/>.</summary>
     internal Span<byte> Reserve(int size)
     {
         if (_bytes.Length - Count < size)

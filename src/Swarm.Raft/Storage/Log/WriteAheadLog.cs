@@ -4,8 +4,8 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The log on the disk: segments of linked records. New records go into the last segment. Not thread-safe, except <see cref="Preparer"/>.
-/// After a failed call, the state is unknown, and the log must not be used again.
+/// The on-disk log, a sequence of append-only segments with CRC-chained records. Not thread-safe, except for <see cref="Preparer"/>. After
+/// a failed call, its state is unknown and it must not be used again.
 /// </summary>
 internal sealed class WriteAheadLog : IDisposable
 {
@@ -37,7 +37,7 @@ internal sealed class WriteAheadLog : IDisposable
         OpenEnd();
     }
 
-    /// <summary>Continues an existing log, after its incomplete end is truncated.</summary>
+    /// <summary>Reopens an existing log, truncating any torn tail.</summary>
     internal WriteAheadLog(IBlockFileSystem files, RaftDiskOptions options, ILogCipher cipher, LogRecovery found)
         : this(files, options, cipher)
     {
@@ -83,9 +83,9 @@ internal sealed class WriteAheadLog : IDisposable
     private LogEnd DurableEnd => new(_writer.Info.Number, _writer.Durable, _writer.Chain);
 
     /// <summary>
-    /// Appends entries and the hard state. The entries replace all old entries with the same or a higher index. <see cref="Check"/> must
-    /// have accepted them. If several records are necessary, a power failure can keep only the first ones. So the first record contains the
-    /// new term and vote: no entry is ever ahead of the term. The last record contains the commit index: it is never ahead of the entries.
+    /// Appends entries and a hard state that have passed <see cref="Check"/>, replacing any entries at the same or a higher index. A power
+    /// failure can cut a multi-record write short, so the term and vote go in the first record and the commit index in the last. That way,
+    /// entries never get ahead of the term, nor the commit index ahead of the entries.
     /// </summary>
     internal void Write(ReadOnlySpan<LogEntry> entries, HardState? hardState)
     {
@@ -120,7 +120,9 @@ internal sealed class WriteAheadLog : IDisposable
         } while (!entries.IsEmpty);
     }
 
-    /// <summary>Notes that a snapshot from the leader replaces the log. Write its entries and its hard state next.</summary>
+    /// <summary>
+    /// Records that a snapshot from the leader replaces the log. The caller must write the accompanying entries and hard state next.
+    /// </summary>
     internal void Install(in SnapshotMark mark, HardState? hardState)
     {
         if (Uncommitted(hardState) is { } hard)
@@ -131,8 +133,8 @@ internal sealed class WriteAheadLog : IDisposable
         Write(mark);
     }
 
-    /// <summary>Checks that entries and a hard state match the end of a log and its snapshot. It writes nothing.</summary>
-    /// <exception cref="ArgumentException">They do not match.</exception>
+    /// <summary>Validates entries and a hard state against the log's last index and snapshot, without writing anything.</summary>
+    /// <exception cref="ArgumentException">The entries or hard state are inconsistent with the log.</exception>
     internal void Check(ReadOnlySpan<LogEntry> entries, HardState? hardState, ulong lastIndex, ulong snapshotIndex)
     {
         ulong last = lastIndex;
@@ -168,7 +170,7 @@ internal sealed class WriteAheadLog : IDisposable
         }
     }
 
-    /// <summary>Notes a durable snapshot.</summary>
+    /// <summary>Appends the mark for a durable snapshot.</summary>
     internal void Write(in SnapshotMark mark)
     {
         Span<byte> body = Begin(SnapshotMark.Size);
@@ -190,7 +192,7 @@ internal sealed class WriteAheadLog : IDisposable
         WriteEnd();
     }
 
-    /// <summary>Starts the next segment. All earlier data is durable then.</summary>
+    /// <summary>Flushes the current segment and starts a new one.</summary>
     internal void Roll()
     {
         _writer.Sync();
@@ -201,9 +203,7 @@ internal sealed class WriteAheadLog : IDisposable
         _endFile!.Flush();
     }
 
-    /// <summary>
-    /// Removes the segments that contain no entry at or after an index. The caller must delete their files, the oldest first.
-    /// </summary>
+    /// <summary>Drops the segments whose entries all precede the given index. The caller must delete their files, oldest first.</summary>
     internal void DropBefore(ulong index, List<SegmentInfo> gone)
     {
         int dropped = 0;
@@ -216,7 +216,7 @@ internal sealed class WriteAheadLog : IDisposable
         UpdateNextSize();
     }
 
-    /// <summary>Closes the log normally: the last record proves that everything before it was durable.</summary>
+    /// <summary>Closes the log cleanly, appending a record that proves everything before it was durable.</summary>
     internal void Close()
     {
         _writer.Sync();
@@ -251,8 +251,7 @@ internal sealed class WriteAheadLog : IDisposable
         }
     }
 
-    // A second flush would double the time of each write. Without it, the position survives the process, but a power failure can leave
-    // an earlier one.
+    // Not flushed, because that would double write latency. The position survives a process crash, but may be stale after a power failure.
     private void WriteEnd()
     {
         var end = DurableEnd;
@@ -297,7 +296,7 @@ internal sealed class WriteAheadLog : IDisposable
         return _writer.Begin(body);
     }
 
-    // The file gets its name last. So after a crash, either there is no segment with this number, or its preamble is durable.
+    // The file is renamed last, so after a crash the segment either does not exist or has a durable preamble.
     private SegmentWriter NewSegment(ulong number, uint chain)
     {
         var preamble = new Preamble(Identity, HardState, Mark, LastIndex, LastTerm);
@@ -337,7 +336,7 @@ internal sealed class WriteAheadLog : IDisposable
         return new SegmentWriter(_files.Open(path, writable: true), _buffer, encryptor, info, end, end);
     }
 
-    // Only a log with much new data is long. Otherwise a snapshot would have shortened it.
+    // Scale segments with the log's size. Snapshots keep the log short unless write volume is high.
     private void UpdateNextSize() => Preparer.TargetBytes = Math.Min(_maxSegment, _segments.SkipLast(1).Sum(static s => s.Length) / 2);
 
     private SegmentWriter Continue(LogRecovery found)
@@ -346,13 +345,11 @@ internal sealed class WriteAheadLog : IDisposable
         IBlockFile file = _files.Open(info.Path, writable: true);
         try
         {
-            // Overwrite the truncated data with zeros. Otherwise one of its records could match the end of a later log, and become valid
-            // again.
+            // Zero the truncated data, or a stale record could line up with future appends and become valid again.
             ClearGarbage(file, found.GarbageStart, found.FileLength);
             SegmentPreparer.Zero(file, found.FileLength, found.PreparedLength);
 
-            // No later record proves that this data is durable. It may be only in the cache of the system, marked as clean after a failed
-            // flush. So write it again.
+            // Rewrite data that no later record proves durable. It may exist only in the page cache, marked clean after a failed flush.
             Rewrite(file, found.ProvenDurable, found.End);
             file.Flush();
             _files.SyncDirectory(_directory);

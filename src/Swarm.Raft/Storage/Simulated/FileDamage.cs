@@ -1,21 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>The ways in which <see cref="SimulatedDisk.Damage"/> changes a file.</summary>
+/// <summary>Specifies how <see cref="SimulatedDisk.Damage"/> corrupts a file.</summary>
 public enum FileDamage
 {
-    /// <summary>The file ends earlier.</summary>
+    /// <summary>The file is truncated.</summary>
     Shortened,
 
-    /// <summary>The file no longer exists.</summary>
+    /// <summary>The file is deleted.</summary>
     Deleted,
 
-    /// <summary>One block of 512 or 4,096 bytes contains only zeros.</summary>
+    /// <summary>A block of 512 or 4,096 bytes is zeroed.</summary>
     ZeroedBlock,
 
-    /// <summary>One bit has the other value.</summary>
+    /// <summary>A single bit is flipped.</summary>
     FlippedBit,
 
-    /// <summary>The file has its content of an earlier time, or is missing if it did not exist then.</summary>
+    /// <summary>The file is rolled back to an earlier version, or deleted if it did not exist then.</summary>
     OlderVersion,
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Storage;
 
-/// <summary>The two contents of a simulated file: the content that programs see, and the content after a power failure.</summary>
+/// <summary>Tracks both the visible contents of a simulated file and the durable contents that survive a power failure.</summary>
 internal sealed class SimulatedContents
 {
     private const int Sector = SimulatedDisk.SectorBytes;
@@ -76,9 +76,7 @@ internal sealed class SimulatedContents
         _dirty.Clear();
     }
 
-    /// <summary>
-    /// Simulates a failed flush: only some data becomes durable, but all of it is marked as clean. So the next flush does nothing.
-    /// </summary>
+    /// <summary>Simulates a failed flush: only some data becomes durable, but all of it is marked clean, so a retry does nothing.</summary>
     internal void FailFlush(SplitMix random)
     {
         if (random.Next(2) == 0)

@@ -2,14 +2,14 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// A disk in memory for tests. A seed decides its behaviour. After a power failure, it keeps or loses each sector (512 bytes) and each file
-/// name that was not durable. A failed flush loses some data, and the next flush reports success, as on Linux. Any call can fail, the disk
-/// can become full, and bits can flip. This class is public, so that you can also test your own programs with it. In paths, a backslash
-/// is the same as a slash. Thread-safe, but with several threads the behaviour is no longer deterministic.
+/// A seeded, in-memory disk for fault-injection tests, including your own. A power failure randomly keeps or loses each unflushed 512-byte
+/// sector and directory entry. As on Linux, a failed flush loses data even though the next one succeeds. You can also fail any call, fill
+/// the disk and flip bits. Slashes and backslashes in paths are equivalent. This class is thread-safe, but deterministic only when used
+/// from a single thread.
 /// </summary>
 public sealed class SimulatedDisk : IBlockFileSystem
 {
-    /// <summary>The size of a sector in bytes: 512. A sector is written completely or not at all.</summary>
+    /// <summary>The sector size in bytes. Sector writes are atomic.</summary>
     internal const int SectorBytes = 512;
 
     private const int NoSuchFile = 2;
@@ -26,24 +26,22 @@ public sealed class SimulatedDisk : IBlockFileSystem
     private int _starts;
 
     /// <summary>Creates an empty disk.</summary>
-    /// <param name="seed">Decides which data survives a power failure.</param>
+    /// <param name="seed">The random seed that determines which data survives a power failure.</param>
     public SimulatedDisk(ulong seed) => _random = new SplitMix(seed);
 
-    /// <summary>
-    /// Gets or sets the maximum size of all files together, in bytes. No limit by default. A write above this limit fails with ENOSPC.
-    /// </summary>
+    /// <summary>Gets or sets the total capacity in bytes, beyond which writes fail with ENOSPC. The default is unlimited.</summary>
     public long Capacity { get; set; } = long.MaxValue;
 
-    /// <summary>Gets the number of calls until now.</summary>
+    /// <summary>Gets the number of calls made so far.</summary>
     public long Calls { get; private set; }
 
     /// <summary>
-    /// Gets or sets a function that can make a call fail. It gets the operation, the file and the offset of each call. It returns the error
-    /// number (errno), or 0 for no error. Null by default.
+    /// Gets or sets an optional fault-injection callback. It receives each call's operation, path and offset, and returns an errno to fail
+    /// the call or 0 to allow it.
     /// </summary>
     public Func<DiskOperation, string, long, int>? Fault { get; set; }
 
-    /// <summary>Gets the current size of all files together, in bytes.</summary>
+    /// <summary>Gets the total size of all files, in bytes.</summary>
     public long Bytes
     {
         get
@@ -56,7 +54,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     }
 
     /// <summary>Causes one call to fail.</summary>
-    /// <param name="call">The number of the call, as counted by <see cref="Calls"/>. The first call is 0.</param>
+    /// <param name="call">The zero-based call number, as counted by <see cref="Calls"/>.</param>
     /// <param name="errorNumber">The error number (errno), for example 5 for EIO.</param>
     public void FailAt(long call, int errorNumber)
     {
@@ -68,14 +66,13 @@ public sealed class SimulatedDisk : IBlockFileSystem
     }
 
     /// <summary>
-    /// Simulates a power failure and a restart. Data that was not durable is lost, kept, or partly kept. Open files and locks become
-    /// invalid.
+    /// Simulates a power failure and restart. Any or all unflushed data may be lost, and open files and locks become invalid.
     /// </summary>
     public void CutPower()
     {
         lock (_lock)
         {
-            // Lose everything, or keep everything, in half of the cases. In the other half, each part has its own random result.
+            // Half of the time, keep everything or nothing. Otherwise, decide each change at random.
             int luck = _random.Next(4) switch
             {
                 0 => 0,
@@ -112,8 +109,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     }
 
     /// <summary>
-    /// Simulates the end of the program, while the machine continues. All written data is kept, durable or not. Open files and locks become
-    /// invalid.
+    /// Simulates a process crash without a reboot. All written data survives, flushed or not, but open files and locks become invalid.
     /// </summary>
     public void KillProcess()
     {
@@ -123,10 +119,10 @@ public sealed class SimulatedDisk : IBlockFileSystem
         }
     }
 
-    /// <summary>Flips one bit of a file, in the visible and in the durable content.</summary>
+    /// <summary>Flips a bit in both the visible and durable contents of a file.</summary>
     /// <param name="path">The file.</param>
-    /// <param name="offset">The position of the byte.</param>
-    /// <param name="bit">The bit: 0 to 7.</param>
+    /// <param name="offset">The byte offset.</param>
+    /// <param name="bit">The bit index, from 0 to 7.</param>
     public void FlipBit(string path, long offset, int bit)
     {
         path = Normalize(path);
@@ -136,9 +132,12 @@ public sealed class SimulatedDisk : IBlockFileSystem
         }
     }
 
-    /// <summary>Damages a file of a program that has ended. The seed selects the position, usually among the used bytes. The result is durable.</summary>
+    /// <summary>
+    /// Durably corrupts a file while the simulated process is stopped. The seed determines the position, which is usually in the used part
+    /// of the file.
+    /// </summary>
     /// <param name="path">The file.</param>
-    /// <param name="damage">The kind of the damage.</param>
+    /// <param name="damage">The type of corruption.</param>
     /// <param name="earlier">A <see cref="Copy"/> of this disk. Only <see cref="FileDamage.OlderVersion"/> uses it.</param>
     /// <exception cref="LogIOException">The file does not exist.</exception>
     public void Damage(string path, FileDamage damage, SimulatedDisk earlier)
@@ -176,7 +175,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
         }
     }
 
-    /// <summary>Creates a separate disk with the same files. All of them are durable there.</summary>
+    /// <summary>Creates an independent copy of the disk, with all files flushed.</summary>
     /// <param name="seed">The seed of the new disk.</param>
     /// <returns>The new disk.</returns>
     public SimulatedDisk Copy(ulong seed)
@@ -334,7 +333,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
             CheckAlive(DiskOperation.Write, file, offset);
             if (error != 0)
             {
-                // A part of the data may have been written.
+                // A failed write may still store part of the data.
                 file.Contents.Write(offset, data[..(SectorBytes * _random.Next((data.Length / SectorBytes) + 1))]);
                 throw Error(DiskOperation.Write, file.Path, offset, error);
             }
@@ -368,7 +367,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
         }
     }
 
-    // On Windows, Path.Combine adds a backslash. A simulation has the same names on each system, so that a seed gives the same result.
+    // Path.Combine uses backslashes on Windows. Normalize them so that a seed gives the same result on every platform.
     private static string Normalize(string path) => path.Replace('\\', '/').TrimEnd('/');
 
     private static string DirectoryOf(string path) => Normalize(Path.GetDirectoryName(path) ?? "");
@@ -380,7 +379,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
             return content;
         }
 
-        // The last bytes are the hardest case, because they can also be an incomplete write.
+        // Favor the last bytes, where corruption is hardest to tell from a torn write.
         int used = Math.Max(1, content.AsSpan().LastIndexOfAnyExcept((byte)0) + 1);
         int position = _random.Next(4) switch
         {
@@ -462,8 +461,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
             _ => $"Error {error}",
         };
 
-    // A new, changed or deleted file name that is not durable yet. A power failure can keep any of these changes. They are applied in
-    // order.
+    // A create, rename or delete that is not durable yet. Any subset of these can survive a power failure, applied in order.
     private sealed record NameChange(string? From, string? To, SimulatedContents File)
     {
         internal string Directory => DirectoryOf(To ?? From!);
@@ -483,7 +481,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     }
 }
 
-/// <summary>An open file of a <see cref="SimulatedDisk"/>. It becomes invalid when the program that opened it has ended.</summary>
+/// <summary>An open file on a <see cref="SimulatedDisk"/>. It becomes invalid when the simulated process exits.</summary>
 internal sealed class SimulatedFile(SimulatedDisk disk, SimulatedContents contents, string path, int start) : IBlockFile
 {
     public string Path { get; } = path;

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Reads the content of a snapshot. It checks each chunk before it returns any part of it. The end of the stream proves that the content
-/// was complete. The stream stays readable after a newer snapshot replaces this one. Not thread-safe.
+/// Reads a snapshot's content, verifying each chunk before returning any of it. Reaching the end of the stream guarantees that the content
+/// is complete. The stream stays readable after the snapshot is superseded. This class is not thread-safe.
 /// </summary>
 public sealed class SnapshotReadStream : Stream
 {
@@ -36,10 +36,10 @@ public sealed class SnapshotReadStream : Stream
         }
     }
 
-    /// <summary>Gets the description of the snapshot.</summary>
+    /// <summary>Gets the snapshot metadata.</summary>
     public SnapshotMetadata Metadata { get; }
 
-    /// <summary>Gets the size of the file in bytes. It is slightly larger than the content.</summary>
+    /// <summary>Gets the file size in bytes, including framing overhead.</summary>
     internal long FileLength => _records.Length;
 
     /// <summary>Returns true.</summary>
@@ -78,10 +78,10 @@ public sealed class SnapshotReadStream : Stream
 
     internal uint KeyId { get; }
 
-    /// <summary>Reads the next part of the content.</summary>
-    /// <param name="buffer">Receives the data.</param>
-    /// <returns>The number of bytes read; 0 at the end.</returns>
-    /// <exception cref="LogCorruptedException">The file is damaged.</exception>
+    /// <summary>Reads snapshot content into a buffer.</summary>
+    /// <param name="buffer">The buffer to read into.</param>
+    /// <returns>The number of bytes read, or 0 at the end of the stream.</returns>
+    /// <exception cref="LogCorruptedException">The file is corrupt.</exception>
     /// <exception cref="LogIOException">The disk failed.</exception>
     public override int Read(Span<byte> buffer)
     {
@@ -107,29 +107,29 @@ public sealed class SnapshotReadStream : Stream
         return read;
     }
 
-    /// <summary>Reads the next part of the content.</summary>
-    /// <param name="buffer">Receives the data.</param>
-    /// <param name="offset">The position of the first byte in the buffer.</param>
+    /// <summary>Reads snapshot content into a buffer.</summary>
+    /// <param name="buffer">The buffer to read into.</param>
+    /// <param name="offset">The starting offset in the buffer.</param>
     /// <param name="count">The maximum number of bytes.</param>
-    /// <returns>The number of bytes read; 0 at the end.</returns>
+    /// <returns>The number of bytes read, or 0 at the end of the stream.</returns>
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
-    /// <summary>Reads the next part of the content. This method is synchronous: the returned task is complete.</summary>
-    /// <param name="buffer">Receives the data.</param>
+    /// <summary>Reads snapshot content into a buffer. Always completes synchronously.</summary>
+    /// <param name="buffer">The buffer to read into.</param>
     /// <param name="cancellationToken">Checked before the read.</param>
-    /// <returns>The number of bytes read; 0 at the end.</returns>
+    /// <returns>The number of bytes read, or 0 at the end of the stream.</returns>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
         return ValueTask.FromResult(Read(buffer.Span));
     }
 
-    /// <summary>Reads the next part of the content. This method is synchronous: the returned task is complete.</summary>
-    /// <param name="buffer">Receives the data.</param>
-    /// <param name="offset">The position of the first byte in the buffer.</param>
+    /// <summary>Reads snapshot content into a buffer. Always completes synchronously.</summary>
+    /// <param name="buffer">The buffer to read into.</param>
+    /// <param name="offset">The starting offset in the buffer.</param>
     /// <param name="count">The maximum number of bytes.</param>
     /// <param name="cancellationToken">Checked before the read.</param>
-    /// <returns>The number of bytes read; 0 at the end.</returns>
+    /// <returns>The number of bytes read, or 0 at the end of the stream.</returns>
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
@@ -158,7 +158,7 @@ public sealed class SnapshotReadStream : Stream
     public override void Write(byte[] buffer, int offset, int count) =>
         throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
 
-    /// <summary>Reads and checks the content up to the end.</summary>
+    /// <summary>Reads and verifies the remaining content.</summary>
     internal void Verify()
     {
         while (!_ended)
@@ -168,7 +168,7 @@ public sealed class SnapshotReadStream : Stream
     }
 
     /// <summary>Closes the file.</summary>
-    /// <param name="disposing">True for a call to Dispose, false for the finalizer.</param>
+    /// <param name="disposing">True if called from Dispose; false if called from a finalizer.</param>
     protected override void Dispose(bool disposing)
     {
         if (disposing)

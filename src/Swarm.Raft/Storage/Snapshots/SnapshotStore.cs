@@ -2,9 +2,9 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// The snapshots on the disk. The used snapshots belong to the log, oldest first. The ready snapshots are complete but not used yet. A used
-/// snapshot that was written again is in both lists, with the same file. Thread-safe, because snapshots are written at the same time as the
-/// log.
+/// Tracks the snapshots on disk. "Used" snapshots are referenced by the log, oldest first; "ready" ones are complete but not yet
+/// referenced. A used snapshot that has been rewritten appears in both lists. Thread-safe, because snapshots are written concurrently with
+/// the log.
 /// </summary>
 internal sealed class SnapshotStore(IBlockFileSystem files, string directory, ILogCipher cipher)
 {
@@ -49,7 +49,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         }
     }
 
-    /// <summary>Gets the size and the keys of all snapshots. The keys of snapshots that are still being written are included.</summary>
+    /// <summary>Returns the total size of completed snapshots, and the keys used by both completed and in-progress ones.</summary>
     internal (long Bytes, uint[] Keys) GetUsage()
     {
         lock (_lock)
@@ -61,7 +61,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         }
     }
 
-    /// <summary>Adds the snapshots that were found at the start.</summary>
+    /// <summary>Adds the snapshots found at startup.</summary>
     internal void AddExisting(IEnumerable<SnapshotFile> snapshots)
     {
         lock (_lock)
@@ -81,7 +81,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         }
     }
 
-    /// <summary>Finds a complete snapshot that is not used yet.</summary>
+    /// <summary>Finds a completed snapshot that is not yet in use.</summary>
     internal SnapshotFile? FindReady(SnapshotMetadata metadata)
     {
         lock (_lock)
@@ -90,7 +90,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         }
     }
 
-    /// <summary>Finds the latest complete snapshot that is not used yet and ends at or before an entry.</summary>
+    /// <summary>Finds the latest completed but unused snapshot at or before the given index.</summary>
     internal SnapshotMetadata? NewestReady(ulong upTo)
     {
         lock (_lock)
@@ -100,8 +100,8 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
     }
 
     /// <summary>
-    /// Makes a snapshot the latest used one. Older snapshots stay until <see cref="Trim"/>, because this change may not be durable in the
-    /// log yet.
+    /// Makes a snapshot current. Older ones are kept until <see cref="Trim"/>, because the log's record of the change may not be durable
+    /// yet.
     /// </summary>
     internal void Use(SnapshotFile snapshot)
     {
@@ -113,7 +113,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         }
     }
 
-    /// <summary>Deletes the used snapshots, except the latest one and some older ones.</summary>
+    /// <summary>Deletes all used snapshots except the latest and <c>keepOld</c> older ones.</summary>
     internal void Trim(int keepOld, FileDeletionQueue deletions)
     {
         lock (_lock)
@@ -159,7 +159,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
         }
     }
 
-    /// <summary>Gives a complete snapshot its final name, and makes this name durable.</summary>
+    /// <summary>Durably renames a completed snapshot into place.</summary>
     internal void Publish(SnapshotWriteStream writer, string temporary)
     {
         string path = Path.Combine(directory, FileNames.Snapshot(writer.Metadata.Index, writer.Metadata.Term));
@@ -173,13 +173,13 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
             int used = _used.FindIndex(f => f.Path == path);
             if (used >= 0)
             {
-                // The leader sent the snapshot twice, or the program wrote it again with a new key. The log now uses this file.
+                // The leader resent the snapshot, or it was rewritten with a new key. Point the log at the new file.
                 _used[used] = file;
             }
         }
     }
 
-    /// <summary>Notes that a snapshot is no longer being written.</summary>
+    /// <summary>Unregisters a writer that has completed or been disposed.</summary>
     internal void OnEnded(SnapshotWriteStream writer)
     {
         lock (_lock)
@@ -191,8 +191,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
     private static bool Is(SnapshotFile file, SnapshotMetadata metadata) =>
         file.Metadata.Index == metadata.Index && file.Metadata.Term == metadata.Term;
 
-    // Rename the file immediately. A new snapshot with the same name may be written before this file is deleted, for example if the leader
-    // sends it again.
+    // Rename the file now, so that the deferred deletion cannot hit a new snapshot with the same name, such as one resent by the leader.
     private void Delete(SnapshotFile file, FileDeletionQueue deletions)
     {
         string temporary = Temporary(file.Metadata);

@@ -4,14 +4,13 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Writes the content of a snapshot: the program's own snapshot, or one from the leader. It has its own file and memory (two times 64 KiB),
-/// and shares nothing with the log. So it can run on any thread while the log is written. Not thread-safe. Only <see cref="Complete"/>
-/// gives the snapshot its final name. If the stream is disposed before that, or after a crash, the snapshot is deleted. All calls wait only
-/// for the disk, and the asynchronous ones are in fact synchronous.
+/// Writes the content of a local or received snapshot. The snapshot is discarded if the stream is disposed, or the process crashes, before
+/// <see cref="Complete"/>. The stream has a separate file and 64 KiB buffer, so it can be used concurrently with log writes, but it is not
+/// thread-safe. Calls block only on disk I/O, and the asynchronous methods complete synchronously.
 /// </summary>
 public sealed class SnapshotWriteStream : Stream
 {
-    // Flush regularly. A single flush of hundreds of MiB at the end would delay the flushes of the log for a long time.
+    // Flush periodically, because one final flush of hundreds of MiB would stall log flushes.
     private const long SyncEvery = 4 * 1024 * 1024;
 
     private readonly IBlockFileSystem _files;
@@ -63,7 +62,7 @@ public sealed class SnapshotWriteStream : Stream
     /// <summary>The size of a chunk of content in bytes: 64 KiB.</summary>
     internal const int ChunkBytes = 64 * 1024;
 
-    /// <summary>Gets the description of the snapshot.</summary>
+    /// <summary>Gets the snapshot metadata.</summary>
     public SnapshotMetadata Metadata { get; }
 
     /// <summary>Gets whether the snapshot is complete and durable.</summary>
@@ -78,10 +77,10 @@ public sealed class SnapshotWriteStream : Stream
     /// <summary>Returns true until the snapshot is complete or disposed.</summary>
     public override bool CanWrite => !_closed;
 
-    /// <summary>Gets the number of bytes that were written.</summary>
+    /// <summary>Gets the number of bytes written.</summary>
     public override long Length => _bytes + _filled;
 
-    /// <summary>Gets the number of bytes that were written. Cannot be set.</summary>
+    /// <summary>Gets the number of bytes written. Setting the position is not supported.</summary>
     public override long Position
     {
         get => Length;
@@ -93,8 +92,8 @@ public sealed class SnapshotWriteStream : Stream
 
     internal long FileLength => _position;
 
-    /// <summary>Writes the next part of the content.</summary>
-    /// <param name="buffer">The data.</param>
+    /// <summary>Appends content to the snapshot.</summary>
+    /// <param name="buffer">The data to write.</param>
     /// <exception cref="LogIOException">The disk failed. Dispose the snapshot. The log is not affected.</exception>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
@@ -112,14 +111,14 @@ public sealed class SnapshotWriteStream : Stream
         }
     }
 
-    /// <summary>Writes the next part of the content.</summary>
-    /// <param name="buffer">Contains the data.</param>
-    /// <param name="offset">The position of the first byte in the buffer.</param>
+    /// <summary>Appends content to the snapshot.</summary>
+    /// <param name="buffer">The data to write.</param>
+    /// <param name="offset">The starting offset in the buffer.</param>
     /// <param name="count">The number of bytes.</param>
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
-    /// <summary>Writes the next part of the content. This method is synchronous.</summary>
-    /// <param name="buffer">The data.</param>
+    /// <summary>Appends content to the snapshot. Always completes synchronously.</summary>
+    /// <param name="buffer">The data to write.</param>
     /// <param name="cancellationToken">Checked before the write.</param>
     /// <returns>A completed task.</returns>
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
@@ -129,9 +128,9 @@ public sealed class SnapshotWriteStream : Stream
         return ValueTask.CompletedTask;
     }
 
-    /// <summary>Writes the next part of the content. This method is synchronous.</summary>
-    /// <param name="buffer">Contains the data.</param>
-    /// <param name="offset">The position of the first byte in the buffer.</param>
+    /// <summary>Appends content to the snapshot. Always completes synchronously.</summary>
+    /// <param name="buffer">The data to write.</param>
+    /// <param name="offset">The starting offset in the buffer.</param>
     /// <param name="count">The number of bytes.</param>
     /// <param name="cancellationToken">Checked before the write.</param>
     /// <returns>A completed task.</returns>
@@ -147,9 +146,8 @@ public sealed class SnapshotWriteStream : Stream
     public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>
-    /// Completes the snapshot. On return it is durable and has its final name. The log does not use it yet. For the program's own snapshot,
-    /// call <see cref="RaftDisk.UseSnapshot(SnapshotMetadata)"/> next. For a snapshot from the leader,
-    /// <see cref="RaftDisk.Write(in Ready)"/> does this.
+    /// Flushes the snapshot and renames it into place. To make the log use it, call <see cref="RaftDisk.UseSnapshot(SnapshotMetadata)"/>
+    /// for a local snapshot, or <see cref="RaftDisk.Write(in Ready)"/> for one from the leader.
     /// </summary>
     /// <exception cref="LogIOException">The disk failed. Dispose the snapshot.</exception>
     public void Complete()
@@ -182,14 +180,14 @@ public sealed class SnapshotWriteStream : Stream
     /// <param name="buffer">Not used.</param>
     /// <param name="offset">Not used.</param>
     /// <param name="count">Not used.</param>
-    /// <returns>Nothing.</returns>
+    /// <returns>This method always throws.</returns>
     public override int Read(byte[] buffer, int offset, int count) =>
         throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
 
     /// <summary>Not supported.</summary>
     /// <param name="offset">Not used.</param>
     /// <param name="origin">Not used.</param>
-    /// <returns>Nothing.</returns>
+    /// <returns>This method always throws.</returns>
     public override long Seek(long offset, SeekOrigin origin) =>
         throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
 
@@ -199,7 +197,7 @@ public sealed class SnapshotWriteStream : Stream
         throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
 
     /// <summary>Closes the file. An incomplete snapshot is deleted.</summary>
-    /// <param name="disposing">True for a call to Dispose, false for the finalizer.</param>
+    /// <param name="disposing">True if called from Dispose; false if called from a finalizer.</param>
     protected override void Dispose(bool disposing)
     {
         if (disposing && !_closed)
@@ -212,7 +210,7 @@ public sealed class SnapshotWriteStream : Stream
             }
             catch (LogIOException)
             {
-                // The next start deletes the file. The caller must see the original error, not this one.
+                // Don't mask the original error. The file is deleted at the next startup.
             }
             finally
             {

@@ -4,7 +4,9 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Internal;
 
-/// <summary>A snapshot file that has a fixed name and does not depend on a log. Not thread-safe. Only for other Swarm packages.</summary>
+/// <summary>
+/// A snapshot file that has a fixed name and does not depend on a log. Not thread-safe. Intended for use by other Swarm packages only.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class StandaloneSnapshot(IBlockFileSystem files, string path)
 {

@@ -4,15 +4,15 @@ using Google.Protobuf;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// A certificate or a certificate request, with its private key. Immutable. <see cref="object.ToString"/> never returns the key.
+/// An immutable certificate or certificate request, together with its private key. <see cref="object.ToString"/> never reveals the key.
 /// </summary>
-/// <param name="certificatePem">The certificate or request in PEM.</param>
-/// <param name="keyPem">The private key in PEM (PKCS#8).</param>
+/// <param name="certificatePem">The PEM-encoded certificate or request.</param>
+/// <param name="keyPem">The PEM-encoded PKCS#8 private key.</param>
 public sealed class CertificateKeyPair(ByteString certificatePem, ByteString keyPem)
 {
-    /// <summary>Gets the certificate or the request in PEM.</summary>
+    /// <summary>Gets the PEM-encoded certificate or request.</summary>
     public ByteString CertificatePem { get; } = certificatePem;
 
-    /// <summary>Gets the private key in PEM. This is a secret.</summary>
+    /// <summary>Gets the PEM-encoded private key. Treat it as a secret.</summary>
     public ByteString KeyPem { get; } = keyPem;
 }

@@ -6,32 +6,31 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Validates a certificate: finds a path from it to a trusted root (RFC 5280 §6, only the parts that clusters need). Uses no network, no
-/// revocation lists and no root certificates of the system. Thread-safe.
+/// Validates a certificate by building a path to a trusted root, using the subset of RFC 5280 §6 that clusters need. Does not use the
+/// network, revocation lists or system roots. Thread-safe.
 /// </summary>
 /// <remarks>
-/// This class does not use the chain builder of .NET, because that does not support cross certificates. While a cluster changes its root,
-/// the old root signs a certificate for the new root with the same name. The chain builder treats each certificate whose subject equals its
-/// issuer as a root, so it would stop there.
+/// .NET's chain builder cannot handle root rotation, in which the old root cross-signs a new root with the same name. It treats any
+/// certificate whose subject matches its issuer as a root and stops there.
 /// </remarks>
 internal static class CertificatePathValidator
 {
-    /// <summary>The maximum number of certificates between a certificate and its root.</summary>
+    /// <summary>The maximum number of intermediate certificates in a path.</summary>
     public const int MaxDepth = 8;
 
     private const int MaxSignatureChecks = 64;
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
     private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
 
-    // These extensions are checked here, or they do not restrict paths.
+    // Extensions that are either checked here or impose no path constraints.
     private static readonly string[] KnownCritical = ["2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.37", "2.5.29.14", "2.5.29.35"];
 
-    /// <summary>Validates the certificate of a peer.</summary>
-    /// <param name="leaf">The certificate of the peer.</param>
-    /// <param name="intermediates">The other certificates that the peer sent. They are not trusted.</param>
+    /// <summary>Validates a peer's certificate.</summary>
+    /// <param name="leaf">The peer's certificate.</param>
+    /// <param name="intermediates">The untrusted intermediate certificates that the peer sent.</param>
     /// <param name="roots">The trusted roots.</param>
     /// <param name="purpose">Whether the peer is the server or the client.</param>
-    /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
+    /// <returns>The reason validation failed, or null if the certificate is trusted.</returns>
     public static string? FindProblem(
         X509Certificate2 leaf,
         IReadOnlyList<X509Certificate2> intermediates,
@@ -53,7 +52,7 @@ internal static class CertificatePathValidator
                 return null;
             }
 
-            // The TLS library of one side may have omitted the cross certificates.
+            // Either side's TLS library may have dropped the cross certificates.
             if (EmbeddedIssuers.Read(leaf) is { Count: > 0 } embedded && new Search(embedded, roots, now).FindPath(leaf, []))
             {
                 return null;
@@ -67,7 +66,7 @@ internal static class CertificatePathValidator
         }
     }
 
-    /// <summary>Checks whether one of the DNS names of a certificate is equal to a name. Ignores upper and lower case.</summary>
+    /// <summary>Checks whether a certificate has the given DNS name, ignoring case.</summary>
     public static bool HasName(X509Certificate2 certificate, string name)
     {
         foreach (X509Extension extension in certificate.Extensions)
@@ -128,7 +127,7 @@ internal static class CertificatePathValidator
     {
         private int _checksLeft = MaxSignatureChecks;
 
-        // Contains the most useful reason: a matching signature whose issuer may not sign certificates.
+        // Why an issuer with a matching signature was rejected, which is the most useful failure to report.
         public string? Problem { get; private set; }
 
         public bool FindPath(X509Certificate2 child, List<X509Certificate2> path)
@@ -173,7 +172,8 @@ internal static class CertificatePathValidator
                 return false;
             }
 
-            // A cluster that was created with a wrong clock has a root from the future. A trusted root needs no validity (RFC 5280, 6.1.1).
+            // A cluster created with an incorrect clock can have a root that is not yet valid. Trust anchors need no validity check (RFC
+            // 5280 §6.1.1).
             bool isEarlyRoot = now < issuer.NotBefore.ToUniversalTime() && roots.Contains(issuer);
             string? problem = (isEarlyRoot ? null : CheckTime(issuer, now)) ?? CheckCritical(issuer) ?? CheckMayIssue(issuer, child, path);
             if (problem is not null)
@@ -198,8 +198,8 @@ internal static class CertificatePathValidator
                 return "the issuer may not sign certificates";
             }
 
-            // Count the authorities on the path between the leaf (its first element) and the child. The child counts too, unless it is the
-            // leaf. Certificates that an authority issued to itself do not count (RFC 5280 §6.1.4 l).
+            // Count the CAs after the leaf (the first element), up to and including the child. Self-issued certificates don't count (RFC
+            // 5280 §6.1.4 l).
             int authorities = path.Append(child).Skip(1).Count(c => !c.SubjectName.RawData.AsSpan().SequenceEqual(c.IssuerName.RawData));
             return basic.HasPathLengthConstraint && authorities > basic.PathLengthConstraint
                 ? "the certificate path is longer than the issuer allows"

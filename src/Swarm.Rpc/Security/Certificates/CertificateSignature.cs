@@ -7,8 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Verifies that a certificate was signed with the key of another certificate (RFC 5280 §4.1.1). .NET has this function only as a part of
-/// chain building.
+/// Verifies a certificate's signature against its issuer's key (RFC 5280 §4.1.1), which .NET supports only as part of chain building.
 /// </summary>
 internal static class CertificateSignature
 {
@@ -18,7 +17,7 @@ internal static class CertificateSignature
     private static readonly ConditionalWeakTable<X509Certificate2, ECDsa> KeptKeys = [];
     private static readonly ConditionalWeakTable<X509Certificate2, HashSet<(UInt128, UInt128)>> Verified = [];
 
-    /// <summary>Keeps the key of a root that verifies many certificates. Reading the key takes longer than verifying a signature.</summary>
+    /// <summary>Caches a frequently used root's public key, because loading the key costs more than verifying a signature.</summary>
     public static void KeepKey(X509Certificate2 root)
     {
         Verified.TryAdd(root, []);
@@ -31,11 +30,13 @@ internal static class CertificateSignature
         }
         catch (Exception e) when (e is CryptographicException or NotSupportedException)
         {
-            // Verify rejects all signatures of this root. Other roots can still be valid.
+            // Verify will reject everything signed by this root, but other roots may still be valid.
         }
     }
 
-    /// <summary>Verifies a signature. A root of <see cref="KeepKey"/> remembers its certificates, because all nodes connect again after an election.</summary>
+    /// <summary>
+    /// Verifies a signature. Successes are cached for roots passed to <see cref="KeepKey"/>, because all nodes reconnect after an election.
+    /// </summary>
     public static bool Verify(X509Certificate2 child, X509Certificate2 issuer)
     {
         if (!Verified.TryGetValue(issuer, out HashSet<(UInt128, UInt128)>? known))
@@ -97,7 +98,7 @@ internal static class CertificateSignature
             "1.2.840.113549.1.1.12" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA384),
             "1.2.840.113549.1.1.13" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA512),
 
-            // Clusters do not use other algorithms, such as SHA-1 and Ed25519. Unknown algorithms are not trusted.
+            // Reject algorithms that clusters don't use, such as SHA-1 and Ed25519.
             _ => false,
         };
 

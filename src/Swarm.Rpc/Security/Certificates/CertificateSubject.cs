@@ -6,10 +6,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>The parts of a certificate subject that a cluster uses. Missing parts are empty strings.</summary>
-/// <param name="Organization">O: the id of the cluster.</param>
-/// <param name="OrganizationalUnit">OU: the role.</param>
-/// <param name="CommonName">CN: the id of the node.</param>
+/// <summary>The certificate subject attributes that a cluster uses. Missing attributes are empty strings.</summary>
+/// <param name="Organization">The cluster ID (O).</param>
+/// <param name="OrganizationalUnit">The role (OU).</param>
+/// <param name="CommonName">The node ID (CN).</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CertificateSubject(string Organization, string OrganizationalUnit, string CommonName)
 {
@@ -17,7 +17,7 @@ public sealed record CertificateSubject(string Organization, string Organization
     private const string OrganizationType = "2.5.4.10";
     private const string OrganizationalUnitType = "2.5.4.11";
 
-    /// <summary>Gets the names under which the owner of the certificate can be a server. A client has none.</summary>
+    /// <summary>Gets the server names that the certificate is valid for. Client certificates have none.</summary>
     public string[] ServerNames =>
         OrganizationalUnit switch
         {
@@ -26,7 +26,7 @@ public sealed record CertificateSubject(string Organization, string Organization
             _ => [],
         };
 
-    /// <summary>Reads the subject of a certificate. A part that occurs twice is ignored, because its value is ambiguous.</summary>
+    /// <summary>Reads a certificate's subject. Duplicated attributes are ambiguous and treated as missing.</summary>
     public static CertificateSubject Read(X509Certificate2 certificate)
     {
         try
@@ -35,7 +35,7 @@ public sealed record CertificateSubject(string Organization, string Organization
         }
         catch (CryptographicException)
         {
-            // A stranger can send any bytes as a subject. They name nobody.
+            // An untrusted peer can send a malformed subject. Treat it as empty.
             return new CertificateSubject("", "", "");
         }
     }
@@ -73,11 +73,11 @@ public sealed record CertificateSubject(string Organization, string Organization
         return new CertificateSubject(organization, unit, name);
     }
 
-    /// <summary>Encodes the subject with the same bytes as SwarmKit. Missing parts are left out.</summary>
-    /// <returns>The subject for a certificate.</returns>
+    /// <summary>Encodes the subject byte for byte as SwarmKit does, omitting empty attributes.</summary>
+    /// <returns>The encoded distinguished name.</returns>
     internal X500DistinguishedName Encode()
     {
-        // The builder writes the parts in reverse order. The encoded order is O, OU, CN.
+        // The builder reverses the attributes, so the encoded order is O, OU, CN.
         var name = new X500DistinguishedNameBuilder();
         Add(name, CommonNameType, CommonName);
         Add(name, OrganizationalUnitType, OrganizationalUnit);

@@ -6,11 +6,11 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>Puts cross certificates into the certificate that needs them, and reads them from there. Thread-safe.</summary>
+/// <summary>Embeds cross certificates in a leaf certificate and extracts them. Thread-safe.</summary>
 /// <remarks>
-/// TLS of Windows builds the chain that it sends itself, and TLS of macOS the chain that it has received. A cross certificate looks like a
-/// root, so both can omit it. But the certificate of the peer always arrives. Its extension Authority Information Access (RFC 5280 §4.2.2.1)
-/// lists addresses of issuers, and each cross certificate is a data URL (RFC 2397) there. SwarmKit ignores this extension.
+/// The Windows TLS stack rebuilds the chain it sends, and macOS rebuilds the chain it receives. Either may drop a cross certificate because
+/// it looks like a root. The leaf always arrives, so cross certificates are stored as data URLs (RFC 2397) in its Authority Information
+/// Access extension (RFC 5280 §4.2.2.1), which SwarmKit ignores.
 /// </remarks>
 internal static class EmbeddedIssuers
 {
@@ -20,7 +20,7 @@ internal static class EmbeddedIssuers
     // A longer path is never valid.
     private const int MaxCount = CertificatePathValidator.MaxDepth;
 
-    /// <summary>Creates the extension for certificates in PEM.</summary>
+    /// <summary>Creates an extension that embeds the given PEM-encoded certificates.</summary>
     public static X509Extension CreateExtension(ByteString certificatesPem)
     {
         List<string> addresses = [];
@@ -35,8 +35,8 @@ internal static class EmbeddedIssuers
         return new X509AuthorityInformationAccessExtension(ocspUris: null, addresses.Take(MaxCount));
     }
 
-    /// <summary>Reads the certificates in a certificate. They are not trusted.</summary>
-    /// <exception cref="CryptographicException">The extension or one of the certificates is damaged.</exception>
+    /// <summary>Extracts the embedded certificates without validating them.</summary>
+    /// <exception cref="CryptographicException">The extension or an embedded certificate is malformed.</exception>
     public static IReadOnlyList<X509Certificate2> Read(X509Certificate2 certificate)
     {
         if (certificate.Extensions[AuthorityInformationAccess] is not { } extension)

@@ -14,12 +14,12 @@ public static class PemCertificates
 {
     private const int MaxCertificates = 16;
 
-    /// <summary>Reads all certificates of a text, in their order.</summary>
+    /// <summary>Reads all certificates from PEM text, in order.</summary>
     /// <param name="pem">The PEM text.</param>
-    /// <param name="what">The description of the text, for error messages.</param>
+    /// <param name="what">A description of the input, for error messages.</param>
     /// <returns>1 to 16 certificates. The caller must dispose them.</returns>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the text contains no certificate, too many certificates, or a damaged certificate.
+    /// InvalidArgument: the input contains no certificates, too many certificates, or a malformed certificate.
     /// </exception>
     public static IReadOnlyList<X509Certificate2> Read(ByteString pem, string what = "certificate")
     {
@@ -43,10 +43,8 @@ public static class PemCertificates
             );
     }
 
-    /// <summary>
-    /// Removes the differences between texts with the same certificates: spaces around lines, empty lines, and other line ends.
-    /// </summary>
-    /// <returns>The text with one line end after each line. Empty if the text contains only spaces.</returns>
+    /// <summary>Normalizes PEM text by trimming lines, removing blank lines and converting line endings to LF.</summary>
+    /// <returns>The text with each line terminated by LF, or an empty value if the input is only whitespace.</returns>
     public static ByteString Normalize(ByteString pem)
     {
         ArgumentNullException.ThrowIfNull(pem);
@@ -56,10 +54,10 @@ public static class PemCertificates
         return lines.Length == 0 ? ByteString.Empty : ByteString.CopyFromUtf8(string.Join('\n', lines) + "\n");
     }
 
-    /// <summary>Gets the first certificates of a text. Does not check them.</summary>
+    /// <summary>Takes certificates from the start of PEM text without validating them.</summary>
     /// <param name="pem">The PEM text.</param>
     /// <param name="count">The maximum number of certificates.</param>
-    /// <returns>The certificates in the form of <see cref="Normalize"/>.</returns>
+    /// <returns>The certificates, formatted as by <see cref="Normalize"/>.</returns>
     public static ByteString Take(ByteString pem, int count)
     {
         const string End = "-----END ";
@@ -81,6 +79,6 @@ public static class PemCertificates
 
     /// <summary>Computes the digest that identifies a certificate.</summary>
     /// <param name="pem">The PEM text. Only its first certificate is used.</param>
-    /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
+    /// <returns><c>sha256:</c> followed by 64 hexadecimal digits.</returns>
     public static string GetDigest(ByteString pem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(Take(pem, 1).Span));
 }

@@ -11,8 +11,8 @@ namespace Swarm.Rpc;
 /// The directory in which a node stores its certificate, its key and the root certificate. The file names are the same as in SwarmKit.
 /// </summary>
 /// <remarks>
-/// Each file has mode 0600 and is replaced atomically: the new content is written to a second file, flushed to disk and renamed. If a crash
-/// interrupts a save, the next load completes the save or ignores it. Only one process may use the directory. Not thread-safe.
+/// Files have mode 0600 and are replaced atomically by writing a temporary file, flushing it to disk and renaming it. If a crash interrupts
+/// a save, the next load either completes or ignores it. Only one process may use the directory. Not thread-safe.
 /// </remarks>
 public sealed class CertificateDirectory
 {
@@ -28,16 +28,16 @@ public sealed class CertificateDirectory
     /// <summary>The file name of the node key.</summary>
     public const string KeyFile = "swarm-node.key";
 
-    // One digest of a former root certificate in each line. A node can be started with the join token that it got long ago.
+    // Digests of previous root certificates, one per line, so that a node can still start with its original join token.
     private const string FormerRootsFile = "swarm-former-roots";
     private const int MaxFormerRoots = 100;
 
     private const int MaxFileSize = 1024 * 1024;
     private readonly CertificateIssuer _issuer;
 
-    /// <summary>Creates an object for a directory. This does not read or create any file.</summary>
-    /// <param name="path">The path of the directory. The first save creates it with mode 0700.</param>
-    /// <param name="issuer">Reads the certificates.</param>
+    /// <summary>Initializes a new instance without accessing the file system.</summary>
+    /// <param name="path">The directory path. The directory is created with mode 0700 on first save.</param>
+    /// <param name="issuer">The issuer used to parse certificates.</param>
     public CertificateDirectory(string path, CertificateIssuer issuer)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -49,8 +49,8 @@ public sealed class CertificateDirectory
     public string Path { get; }
 
     /// <summary>
-    /// Gets or sets the protector that encrypts the private keys of a locked manager. Default: null, so the keys are not encrypted and only
-    /// file permissions protect them. If the stored keys do not have the form that the protector requires, the next load writes them again.
+    /// Gets or sets the protector that encrypts a locked manager's private keys. The default is null, which leaves keys protected only by
+    /// file permissions. Keys not stored in the form the protector requires are rewritten on the next load.
     /// </summary>
     public IKeyProtector? Protector { get; set; }
 
@@ -60,13 +60,12 @@ public sealed class CertificateDirectory
 
     /// <summary>Reads the credentials.</summary>
     /// <param name="expected">
-    /// The join token with which the node was started. It must belong to the stored root certificate, or to a former root certificate of the
-    /// cluster. Null if there is no token.
+    /// The join token the node was started with, or null. It must match the cluster's current or a previous root certificate.
     /// </param>
-    /// <returns>The credentials. Null if the directory contains none.</returns>
+    /// <returns>The credentials, or null if none are stored.</returns>
     /// <exception cref="SwarmException">
-    /// FailedPrecondition: files are damaged or missing, or they belong to another cluster than the token. PermissionDenied: this user
-    /// cannot read the files.
+    /// FailedPrecondition: files are corrupt or missing, or the token is for a different cluster. PermissionDenied: the current user cannot
+    /// read the files.
     /// </exception>
     public NodeCredentials? Load(JoinToken? expected = null)
     {
@@ -136,11 +135,11 @@ public sealed class CertificateDirectory
     }
 
     /// <summary>
-    /// Writes the private keys again in the form that <see cref="Protector"/> requires. Call this method after the manager was locked or
-    /// unlocked, or after its unlock key changed. If a crash interrupts it, the next load completes the work.
+    /// Rewrites the private keys using the current <see cref="Protector"/>. Call this after locking or unlocking the manager or changing
+    /// its unlock key. If a crash interrupts the rewrite, the next load completes it.
     /// </summary>
     /// <exception cref="SwarmException">See <see cref="Load"/> and <see cref="Save"/>.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Reprotect()
     {
@@ -148,7 +147,7 @@ public sealed class CertificateDirectory
         _ = LoadRoot();
         Guard("write", () =>
         {
-            // Delete the second files of an interrupted write, because they can contain unencrypted keys. After a load they are not needed.
+            // Temporary files from an interrupted write may contain unencrypted keys, and are no longer needed after a load.
             foreach (string name in new[] { KeyFile, RootKeyFile })
             {
                 System.IO.File.Delete(File(name) + SafeFile.NewSuffix);
@@ -158,7 +157,7 @@ public sealed class CertificateDirectory
 
     /// <summary>Writes the credentials atomically.</summary>
     /// <exception cref="SwarmException">
-    /// PermissionDenied: this user cannot write to the directory. FailedPrecondition: the disk reports another error.
+    /// PermissionDenied: the current user cannot write to the directory. FailedPrecondition: another I/O error occurred.
     /// </exception>
     public void Save(NodeCredentials credentials)
     {
@@ -177,8 +176,8 @@ public sealed class CertificateDirectory
 
     /// <summary>Writes the root certificate and its key. Only managers may call this method.</summary>
     /// <param name="root">The root certificate and its key.</param>
-    /// <exception cref="SwarmException">The directory cannot be written.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <exception cref="SwarmException">The directory is not writable.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
         {
@@ -193,9 +192,9 @@ public sealed class CertificateDirectory
         });
 
     /// <summary>Reads the root certificate and its key.</summary>
-    /// <returns>The root certificate and its key. Null if there is no root key.</returns>
-    /// <exception cref="SwarmException">The files are damaged or cannot be read.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <returns>The root certificate and its key, or null if no root key is stored.</returns>
+    /// <exception cref="SwarmException">The files are corrupt or unreadable.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public CertificateKeyPair? LoadRoot()
     {
@@ -224,8 +223,8 @@ public sealed class CertificateDirectory
         return new CertificateKeyPair(root, key);
     }
 
-    /// <summary>Deletes the root key. A manager that becomes a worker calls this method.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Deletes the root key. Called when a manager is demoted.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void RemoveRootKey() => Guard("write", () =>
         {
@@ -251,8 +250,8 @@ public sealed class CertificateDirectory
             }
         });
 
-    // All three new files were on disk before the first file was renamed. So if the key is already the new one but the certificate is the
-    // old one, the new certificate still exists and can be renamed. If nothing was renamed yet, the old certificate and key match.
+    // Save flushes all three new files before renaming any. If the key and certificate don't match, the new certificate is therefore still
+    // on disk and the save can be completed. If nothing was renamed, the old pair still matches.
     private (ByteString? Certificate, ByteString? Key, ByteString? Root) FinishInterruptedSave(
         ByteString? certificate,
         ByteString? key,

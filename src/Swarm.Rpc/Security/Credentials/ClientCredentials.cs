@@ -6,8 +6,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The identity of a client: its certificate, its key and the root certificate that it trusts. A client is a program that may call the
-/// control API but is not a node. Immutable. <see cref="ToString"/> never returns the key.
+/// The immutable certificate, private key and trusted root of a client, which is an application that calls the control API without being a
+/// node. <see cref="ToString"/> never reveals the key.
 /// </summary>
 public sealed class ClientCredentials : IPeerCredentials
 {
@@ -26,26 +26,28 @@ public sealed class ClientCredentials : IPeerCredentials
     /// <inheritdoc/>
     public ByteString RootPem { get; }
 
-    /// <summary>Gets the id of the client.</summary>
+    /// <summary>Gets the client ID.</summary>
     public string ClientId => _info.Subject.CommonName;
 
-    /// <summary>Gets the id of the cluster.</summary>
+    /// <summary>Gets the cluster ID.</summary>
     public string Organization => _info.Subject.Organization;
 
-    /// <summary>Gets whether the client may only read.</summary>
+    /// <summary>Gets whether the client has read-only access.</summary>
     public bool IsReadOnly => _info.Subject.OrganizationalUnit == SwarmRoleNames.ReadOnlyClient;
 
-    /// <summary>Gets the start of the validity.</summary>
+    /// <summary>Gets the time at which the certificate becomes valid.</summary>
     public DateTimeOffset NotBefore => _info.NotBefore;
 
-    /// <summary>Gets the end of the validity. After this time, managers reject the client.</summary>
+    /// <summary>Gets the certificate's expiration time, after which managers reject the client.</summary>
     public DateTimeOffset NotAfter => _info.NotAfter;
 
     /// <summary>Creates credentials. Does not check whether the certificate is trusted or expired.</summary>
-    /// <param name="issuer">Reads the certificate.</param>
+    /// <param name="issuer">The issuer used to parse the certificate.</param>
     /// <param name="pair">The certificate and its key.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
-    /// <exception cref="SwarmException">InvalidArgument: this is not an intact client certificate, or the key does not belong to it.</exception>
+    /// <exception cref="SwarmException">
+    /// InvalidArgument: the certificate is corrupt, is not a client certificate, or does not match the key.
+    /// </exception>
     public static ClientCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {
         ArgumentNullException.ThrowIfNull(issuer);

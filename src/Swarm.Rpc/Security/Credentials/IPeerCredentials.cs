@@ -4,13 +4,13 @@ using Google.Protobuf;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>The credentials of one side of a connection: of a node or of a client. Immutable.</summary>
+/// <summary>The immutable credentials of a node or client.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IPeerCredentials
 {
     /// <summary>Gets the certificate and its key.</summary>
     CertificateKeyPair Pair { get; }
 
-    /// <summary>Gets the trusted root certificates, in PEM.</summary>
+    /// <summary>Gets the PEM-encoded trusted root certificates.</summary>
     ByteString RootPem { get; }
 }

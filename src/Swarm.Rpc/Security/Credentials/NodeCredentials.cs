@@ -8,8 +8,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The identity of a node: its certificate, its key and the root certificate that it trusts. Immutable: a renewal creates a new object.
-/// <see cref="ToString"/> never returns the key.
+/// A node's certificate, private key and trusted root. Instances are immutable, so renewal creates a new one. <see cref="ToString"/> never
+/// reveals the key.
 /// </summary>
 public sealed class NodeCredentials : IPeerCredentials
 {
@@ -23,34 +23,32 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <inheritdoc/>
     public CertificateKeyPair Pair { get; }
 
-    /// <summary>Gets the root certificates that this node trusts, in PEM.</summary>
+    /// <summary>Gets the PEM-encoded root certificates that this node trusts.</summary>
     public ByteString RootPem { get; }
 
-    /// <summary>Gets the content of the certificate.</summary>
+    /// <summary>Gets the parsed certificate details.</summary>
     internal NodeCertificateInfo Info { get; }
 
-    /// <summary>Gets the digest of the certificate, from <see cref="PemCertificates.GetDigest"/>.</summary>
+    /// <summary>Gets the certificate digest computed by <see cref="PemCertificates.GetDigest"/>.</summary>
     internal string Digest => field ??= PemCertificates.GetDigest(Pair.CertificatePem);
 
-    /// <summary>Gets the id of the node.</summary>
+    /// <summary>Gets the node ID.</summary>
     public string NodeId => Info.NodeId;
 
-    /// <summary>Gets the id of the cluster.</summary>
+    /// <summary>Gets the cluster ID.</summary>
     public string Organization => Info.Organization;
 
-    /// <summary>Gets the role of the node.</summary>
+    /// <summary>Gets the node's role.</summary>
     public NodeRole Role => Info.Role;
 
-    /// <summary>Gets the start of the validity.</summary>
+    /// <summary>Gets the time at which the certificate becomes valid.</summary>
     public DateTimeOffset NotBefore => Info.NotBefore;
 
-    /// <summary>Gets the end of the validity.</summary>
+    /// <summary>Gets the certificate's expiration time.</summary>
     public DateTimeOffset NotAfter => Info.NotAfter;
 
-    /// <summary>
-    /// Gets the information about the certificate that a node sends to managers. With it, managers can follow a root rotation.
-    /// </summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the certificate details that the node reports so that managers can track root rotation.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public NodeTLSInfo TlsInfo =>
         new()
@@ -61,12 +59,12 @@ public sealed class NodeCredentials : IPeerCredentials
         };
 
     /// <summary>
-    /// Creates credentials. Does not check whether the certificate is trusted. To check this, use <see cref="CertificateIssuer.Verify"/>.
+    /// Creates credentials without checking whether the certificate is trusted. Use <see cref="CertificateIssuer.Verify"/> for that.
     /// </summary>
-    /// <param name="issuer">Reads the certificate.</param>
+    /// <param name="issuer">The issuer used to parse the certificate.</param>
     /// <param name="pair">The certificate and its key.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
-    /// <exception cref="SwarmException">InvalidArgument: this is not a node certificate, or the key does not belong to it.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the certificate is not a node certificate or does not match the key.</exception>
     public static NodeCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {
         NodeCertificateInfo info = issuer.Read(pair.CertificatePem, rootPem);
@@ -78,11 +76,11 @@ public sealed class NodeCredentials : IPeerCredentials
         return new NodeCredentials(pair, rootPem, info);
     }
 
-    /// <summary>Creates credentials with the same certificate and other root certificates.</summary>
-    /// <param name="issuer">Reads the certificate.</param>
+    /// <summary>Creates a copy of these credentials with different trusted roots.</summary>
+    /// <param name="issuer">The issuer used to parse the certificate.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The new credentials.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public NodeCredentials WithRoot(CertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
 

@@ -2,18 +2,18 @@
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Contains the current credentials of a node. Servers and clients read them for each new connection, so renewed credentials are used
-/// without a restart. Thread-safe.
+/// Holds a node's current credentials. Servers and clients read them for each new connection, so renewals take effect without a restart.
+/// Thread-safe.
 /// </summary>
-/// <param name="initial">The first credentials. Null if the node has none yet.</param>
+/// <param name="initial">The initial credentials, or null if the node has none yet.</param>
 public sealed class NodeCredentialsSource(NodeCredentials? initial = null)
 {
     private volatile NodeCredentials? _current = initial;
 
-    /// <summary>Occurs after the credentials were replaced, on the thread that called <see cref="Replace"/>.</summary>
+    /// <summary>Occurs after the credentials are replaced, on the thread that called <see cref="Replace"/>.</summary>
     public event EventHandler? Replaced;
 
-    /// <summary>Gets the current credentials. Null if the node has none yet.</summary>
+    /// <summary>Gets the current credentials, or null if the node has none yet.</summary>
     public NodeCredentials? Current => _current;
 
     /// <summary>Replaces the credentials.</summary>

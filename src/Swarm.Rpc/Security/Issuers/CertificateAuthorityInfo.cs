@@ -6,18 +6,16 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>The content of a certificate that can sign other certificates. It contains no secrets.</summary>
-/// <param name="Subject">The subject, in DER.</param>
-/// <param name="PublicKey">The public key, as SubjectPublicKeyInfo in DER.</param>
-/// <param name="NotAfter">The end of the validity.</param>
+/// <summary>The public details of a CA certificate.</summary>
+/// <param name="Subject">The DER-encoded subject.</param>
+/// <param name="PublicKey">The public key, as a DER-encoded SubjectPublicKeyInfo.</param>
+/// <param name="NotAfter">The expiration time.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record CertificateAuthorityInfo(ByteString Subject, ByteString PublicKey, DateTimeOffset NotAfter)
 {
-    /// <summary>
-    /// Checks whether a node reported that this authority issued its certificate. Nodes report this each time they open a session.
-    /// </summary>
+    /// <summary>Checks whether this CA issued a node's certificate, based on what the node reports each time it opens a session.</summary>
     /// <param name="node">The node, from the cluster state.</param>
-    /// <returns>True if the node uses a certificate of this authority. False if not, or if the node has reported nothing.</returns>
+    /// <returns>True if the node reported this CA; false if it reported another or none.</returns>
     public bool IsIssuerOf(Node node)
     {
         ArgumentNullException.ThrowIfNull(node);

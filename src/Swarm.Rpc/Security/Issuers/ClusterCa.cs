@@ -8,13 +8,11 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
 
-/// <summary>
-/// The certificate authority of a cluster. It creates join tokens and issues certificates. Immutable and thread-safe.
-/// </summary>
+/// <summary>A cluster's certificate authority (CA), which creates join tokens and issues certificates. Immutable and thread-safe.</summary>
 public sealed class ClusterCa
 {
-    /// <summary>The time by which the validity of a certificate starts in the past: 1 h. It allows clocks to differ.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>How far certificates are backdated to allow for clock skew (1 hour).</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static readonly TimeSpan Backdate = TimeSpan.FromHours(1);
 
@@ -25,21 +23,21 @@ public sealed class ClusterCa
     /// <summary>Creates a certificate authority from an existing root.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>
     /// <param name="root">The root certificate and its key.</param>
-    /// <exception cref="SwarmException">FailedPrecondition: the key does not belong to the certificate.</exception>
+    /// <exception cref="SwarmException">FailedPrecondition: the key does not match the certificate.</exception>
     public ClusterCa(CertificateIssuer issuer, CertificateKeyPair root)
         : this(issuer, root, root.CertificatePem, ByteString.Empty) { }
 
     /// <summary>
-    /// Creates a certificate authority for a cluster that changes its root, or has changed it. New certificates contain the cross
-    /// certificates. So nodes that trust only an earlier root accept them.
+    /// Creates a CA for use during or after a root rotation. Issued certificates include the cross certificates, so nodes that trust only
+    /// an earlier root still accept them.
     /// </summary>
     /// <param name="issuer">Creates keys and signatures.</param>
-    /// <param name="root">The root certificate that signs, with its key.</param>
-    /// <param name="trustedPem">The root certificate that the nodes of the cluster trust now, in PEM.</param>
+    /// <param name="root">The signing root certificate and its key.</param>
+    /// <param name="trustedPem">The PEM-encoded root certificate that the cluster's nodes currently trust.</param>
     /// <param name="crossCertificatesPem">
-    /// Certificates for newer roots that older roots signed, in PEM. The newest must be the first. Can be empty.
+    /// The PEM-encoded certificates of newer roots cross-signed by older ones, newest first. Can be empty.
     /// </param>
-    /// <exception cref="SwarmException">FailedPrecondition: the key does not belong to the certificate.</exception>
+    /// <exception cref="SwarmException">FailedPrecondition: the key does not match the certificate.</exception>
     public ClusterCa(CertificateIssuer issuer, CertificateKeyPair root, ByteString trustedPem, ByteString crossCertificatesPem)
     {
         if (!issuer.IsKeyOf(root.CertificatePem, root.KeyPem))
@@ -57,14 +55,14 @@ public sealed class ClusterCa
         Digest = DigestOf(trustedPem);
     }
 
-    /// <summary>Gets the root certificate in PEM, with exactly the bytes that joining nodes receive.</summary>
+    /// <summary>Gets the PEM-encoded root certificate, exactly as joining nodes receive it.</summary>
     public ByteString CertificatePem { get; }
 
-    /// <summary>Gets the key that signs, in PEM. This is a secret.</summary>
+    /// <summary>Gets the PEM-encoded signing key. Treat it as a secret.</summary>
     public ByteString KeyPem => _root.KeyPem;
 
     /// <summary>Gets the SHA-256 hash of the root certificate's PEM bytes, as <c>sha256:HEX</c>.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string Digest { get; }
 
@@ -73,31 +71,30 @@ public sealed class ClusterCa
     /// <returns>The certificate authority. Its root is valid for 20 years.</returns>
     public static ClusterCa Create(CertificateIssuer issuer, DateTimeOffset now) => new(issuer, issuer.CreateRoot(now));
 
-    /// <summary>Computes the digest of a root certificate in the form that cluster objects contain.</summary>
+    /// <summary>Computes a root certificate's digest in the format stored in the cluster object.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>
-    /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <returns><c>sha256:</c> followed by 64 hexadecimal digits.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static string DigestOf(ByteString rootPem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(rootPem.Span));
 
     /// <summary>Creates a join token with a new secret. To rotate a token, create a new one.</summary>
     public JoinToken CreateToken() => JoinToken.Create(CertificatePem, _issuer.CreateTokenSecret());
 
-    /// <summary>Creates the secret for a key that the nodes of the cluster share.</summary>
+    /// <summary>Generates the secret for a cluster-wide shared key.</summary>
     /// <returns>16 random bytes.</returns>
     public byte[] CreateSecret() => _issuer.CreateTokenSecret();
 
     /// <summary>Issues a node certificate.</summary>
     /// <param name="requestPem">The node's certificate request.</param>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <param name="role">The role of the node.</param>
-    /// <param name="organization">The id of the cluster.</param>
+    /// <param name="nodeId">The node ID.</param>
+    /// <param name="role">The node's role.</param>
+    /// <param name="organization">The cluster ID.</param>
     /// <param name="validity">
-    /// How long the certificate is valid from now. The minimum is <see cref="SwarmDefaults.MinNodeCertificateExpiry"/>: shorter values are
-    /// increased to it.
+    /// The certificate lifetime. Values below <see cref="SwarmDefaults.MinNodeCertificateExpiry"/> are raised to that minimum.
     /// </param>
-    /// <param name="now">The current time. The validity starts <see cref="Backdate"/> earlier.</param>
-    /// <returns>The certificate in PEM.</returns>
+    /// <param name="now">The current time. The validity period starts <see cref="Backdate"/> earlier.</param>
+    /// <returns>The PEM-encoded certificate.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the request is not valid.</exception>
     public ByteString IssueNodeCertificate(
         ByteString requestPem,
@@ -114,16 +111,16 @@ public sealed class ClusterCa
         return Issue(requestPem, new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId), life, now);
     }
 
-    /// <summary>Issues a client certificate. A client is a program that may call the control API but is not a node.</summary>
+    /// <summary>Issues a certificate for a client, an application that calls the control API without being a node.</summary>
     /// <param name="requestPem">The client's certificate request.</param>
-    /// <param name="clientId">The id of the client.</param>
-    /// <param name="unit">One of the <see cref="SwarmRoleNames"/> of clients.</param>
-    /// <param name="organization">The id of the cluster.</param>
-    /// <param name="validity">How long the certificate is valid from now. It ends at the latest with the root certificate.</param>
-    /// <param name="now">The current time. The validity starts <see cref="Backdate"/> earlier.</param>
-    /// <returns>The certificate in PEM.</returns>
+    /// <param name="clientId">The client ID.</param>
+    /// <param name="unit">One of the client roles in <see cref="SwarmRoleNames"/>.</param>
+    /// <param name="organization">The cluster ID.</param>
+    /// <param name="validity">The certificate lifetime, capped at the root certificate's expiration.</param>
+    /// <param name="now">The current time. The validity period starts <see cref="Backdate"/> earlier.</param>
+    /// <returns>The PEM-encoded certificate.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the request is not valid.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public ByteString IssueClientCertificate(
         ByteString requestPem,
@@ -144,13 +141,11 @@ public sealed class ClusterCa
         return Issue(requestPem, new CertificateSubject(organization, unit, clientId), validity, now);
     }
 
-    /// <summary>
-    /// Creates a key and issues a certificate for the node of this process. The first manager of a cluster uses this method for itself.
-    /// </summary>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <param name="role">The role of the node.</param>
-    /// <param name="organization">The id of the cluster.</param>
-    /// <param name="validity">How long the certificate is valid from now.</param>
+    /// <summary>Generates a key and issues a certificate for the local node. Used to bootstrap a cluster's first manager.</summary>
+    /// <param name="nodeId">The node ID.</param>
+    /// <param name="role">The node's role.</param>
+    /// <param name="organization">The cluster ID.</param>
+    /// <param name="validity">The certificate lifetime.</param>
     public NodeCredentials IssueCredentials(string nodeId, NodeRole role, string organization, TimeSpan validity, DateTimeOffset now)
     {
         CertificateKeyPair request = _issuer.CreateRequest();
@@ -159,10 +154,10 @@ public sealed class ClusterCa
     }
 
     /// <summary>Creates a key and issues a certificate for a client.</summary>
-    /// <param name="clientId">The id of the client.</param>
-    /// <param name="isReadOnly">Whether the client may only read.</param>
-    /// <param name="organization">The id of the cluster.</param>
-    /// <param name="validity">How long the certificate is valid from now.</param>
+    /// <param name="clientId">The client ID.</param>
+    /// <param name="isReadOnly">Whether the client has read-only access.</param>
+    /// <param name="organization">The cluster ID.</param>
+    /// <param name="validity">The certificate lifetime.</param>
     public ClientCredentials IssueClientCredentials(
         string clientId,
         bool isReadOnly,

@@ -6,16 +6,15 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>The content of a node certificate. It contains no secrets.</summary>
-/// <param name="NodeId">The id of the node, from the common name.</param>
-/// <param name="Role">The role of the node, from the organizational unit.</param>
-/// <param name="Organization">The id of the cluster.</param>
-/// <param name="NotBefore">The start of the validity.</param>
-/// <param name="NotAfter">The end of the validity.</param>
-/// <param name="IssuerSubject">The subject of the issuer, in DER.</param>
+/// <summary>The public details of a node certificate.</summary>
+/// <param name="NodeId">The node ID, from the common name.</param>
+/// <param name="Role">The node's role, from the organizational unit.</param>
+/// <param name="Organization">The cluster ID.</param>
+/// <param name="NotBefore">The start of the validity period.</param>
+/// <param name="NotAfter">The end of the validity period.</param>
+/// <param name="IssuerSubject">The issuer's DER-encoded subject.</param>
 /// <param name="IssuerPublicKey">
-/// The public key of the issuer, as SubjectPublicKeyInfo in DER. Empty if the issuer is neither one of the given roots nor one of the
-/// certificates that follow the node certificate.
+/// The issuer's public key as a DER-encoded SubjectPublicKeyInfo, or empty if the issuer is not among the given roots or intermediates.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeCertificateInfo(

@@ -14,8 +14,8 @@ using Swarm.Unix;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Creates real keys and certificates: ECDSA with P-256 and SHA-256. The random numbers come from the operating system. The certificates
-/// have the same form as in SwarmKit, so nodes of both kinds trust each other. Thread-safe.
+/// Creates real keys and certificates using ECDSA P-256, SHA-256 and the operating system's random number generator. The certificates are
+/// interoperable with SwarmKit nodes. Thread-safe.
 /// </summary>
 public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 {
@@ -27,14 +27,14 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     private const int MinRsaBits = 2048;
     private const int FirstGeneralizedYear = 2050;
 
-    // OpenSSL 3.0 needs much longer to read a key or a certificate than to sign. So each root and each request is read only once.
+    // With OpenSSL 3.0, loading a key or certificate is much slower than signing, so parse each root and request only once.
     private static readonly ConditionalWeakTable<CertificateKeyPair, OpenedRoot> OpenedRoots = [];
     private static readonly ConditionalWeakTable<ByteString, PublicKey> CheckedRequests = [];
 
     /// <summary>Gets the shared instance.</summary>
     public static OperatingSystemCertificateIssuer Instance { get; } = new();
 
-    // The object identifier 1.2.840.10045.3.1.7 in DER.
+    // The DER encoding of OID 1.2.840.10045.3.1.7.
     private static ReadOnlySpan<byte> CurveP256 => [0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
 
     /// <inheritdoc/>
@@ -90,8 +90,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
                 certificate.CertificateExtensions.Add(EmbeddedIssuers.CreateExtension(crossCertificatesPem));
             }
 
-            // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the
-            // root has expired.
+            // Don't outlive the root. Once it expires, peers would reject the certificate anyway, with a less helpful error.
             DateTimeOffset rootEnd = issuer.Certificate.NotAfter.ToUniversalTime();
             return ToPem(
                 PemEncoding.WriteString("CERTIFICATE", Sign(certificate, issuer, notBefore, notAfter < rootEnd ? notAfter : rootEnd))
@@ -163,7 +162,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override string? FindDamage(ByteString rootPem, ByteString? certificatePem)
     {
@@ -197,11 +196,11 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     public override byte[] DeriveKey(string secret, ReadOnlySpan<byte> purpose) =>
         Rfc2898DeriveBytes.Pbkdf2(secret, purpose, iterations: 100_000, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
 
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
     {
@@ -251,7 +250,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return ToPem(request.CreateSigningRequestPem());
     }
 
-    /// <summary>Checks a root and prepares it for signatures. The result owns the key. After an error, the key is disposed.</summary>
+    /// <summary>Validates a root and prepares it for signing. Takes ownership of the key, disposing it on failure.</summary>
     internal static OpenedRoot OpenRoot(ByteString certificatePem, AsymmetricAlgorithm key)
     {
         IReadOnlyList<X509Certificate2> roots = [];
@@ -260,7 +259,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             roots = PemCertificates.Read(certificatePem, "root certificate");
             var opened = new OpenedRoot(roots[0], Generator(key));
 
-            // One signature shows that peers will accept all signatures of this key.
+            // Sign a test certificate to confirm that peers will accept this key's signatures.
             var probe = new CertificateRequest(opened.Certificate.SubjectName, opened.Signer.PublicKey, HashAlgorithmName.SHA256);
             using X509Certificate2 signed = probe.Create(
                 probe.SubjectName,
@@ -296,7 +295,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             );
         }
 
-        // While a cluster changes its root, nodes do not trust the new root yet. Its cross certificate follows the node certificate.
+        // During a root rotation the new root is not yet trusted, so the issuer may be a cross certificate appended to the node
+        // certificate.
         X509Certificate2? issuer = authorities.FirstOrDefault(authority => CertificateSignature.Verify(certificate, authority));
         return new NodeCertificateInfo(
             subject.CommonName,
@@ -309,14 +309,15 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         );
     }
 
-    // All roots have the same subject, so only the identifier of the key distinguishes them.
+    // All roots share a subject, so only the key identifier distinguishes them.
     private static bool NamesIssuer(X509Certificate2 certificate, X509Certificate2 issuer) =>
         certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is { } named
         && issuer
             .Extensions.OfType<X509SubjectKeyIdentifierExtension>()
             .Any(own => own.SubjectKeyIdentifierBytes.Span.SequenceEqual(named.Span));
 
-    // Encodes a certificate (RFC 5280 §4.1). CertificateRequest.Create gives the same bytes, but it also loads them, which is slow.
+    // Encodes the certificate by hand (RFC 5280 §4.1). CertificateRequest.Create produces the same bytes but also loads them, which is
+    // slow.
     private static byte[] Sign(CertificateRequest request, OpenedRoot issuer, DateTimeOffset notBefore, DateTimeOffset notAfter)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(notAfter, WholeSeconds(notBefore));
@@ -326,7 +327,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         {
             using (writer.PushSequence(new Asn1Tag(TagClass.ContextSpecific, 0)))
             {
-                // This number means version 3.
+                // X.509 v3 is encoded as 2.
                 writer.WriteInteger(2);
             }
 
@@ -443,7 +444,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
     private static void CheckStrength(PublicKey key)
     {
-        // The check of the signature has already shown that the key is valid. For the usual curve, its name is sufficient.
+        // The signature check already validated the key, so for P-256 it is enough to compare the curve OID.
         if (key.Oid.Value == EllipticKey && key.EncodedParameters?.RawData is { } curve && CurveP256.SequenceEqual(curve))
         {
             return;
@@ -469,7 +470,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a supported private key in PEM");
     }
 
-    // Do not include the message of the exception, because no part of a key may appear in a log.
+    // Discard the exception message so that key material cannot leak into logs.
     private static AsymmetricAlgorithm? TryImport(AsymmetricAlgorithm key, string pem)
     {
         try
@@ -491,7 +492,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
     private static byte[] NewSerial()
     {
-        // The serial number must be positive and not zero.
+        // Serial numbers must be strictly positive.
         byte[] serial = RandomBytes(SerialBytes);
         serial[0] = (byte)((serial[0] & 0x7f) | 0x40);
         return serial;
@@ -532,6 +533,6 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         );
     }
 
-    // Lock this object to use it: certificates and keys of .NET are not thread-safe.
+    // Lock the instance while using it, because .NET certificates and keys are not thread-safe.
     internal sealed record OpenedRoot(X509Certificate2 Certificate, X509SignatureGenerator Signer);
 }

@@ -14,11 +14,11 @@ namespace Swarm.Rpc.Internal;
 /// Creates simulated certificates without cryptography, for simulations and tests. Anyone can forge them, so never use them for anything
 /// else. Not thread-safe: use one issuer for each simulation.
 /// </summary>
-/// <param name="random">The source of random numbers. The issuer shares it with the caller.</param>
+/// <param name="random">The random number generator, shared with the caller.</param>
 /// <remarks>
-/// A key is a random number. A certificate is a line of text with the key, the subject, the validity and the key of the issuer. The same
-/// seed produces the same bytes, and issuing takes microseconds. The in-memory transport of <c>Swarm.Rpc</c> sends these certificates, and
-/// both sides check them with <see cref="Verify"/>. So tokens, roles, expiry, renewal, changes of the root and other clusters work as with
+/// A key is a random number, and a certificate is a line of text containing the key, subject, validity period and issuer key. Output is
+/// deterministic for a given seed, and issuing takes microseconds. The <c>Swarm.Rpc</c> in-memory transport checks these certificates on
+/// both sides with <see cref="Verify"/>, so tokens, roles, expiration, renewal, root rotation and cluster isolation behave as they do with
 /// real certificates.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -197,14 +197,14 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     private static ByteString Write(string kind, params string[] fields) =>
         ByteString.CopyFromUtf8($"{Prefix}{kind}-----\n{string.Join('|', fields)}\n-----END SIMULATED {kind}-----\n");
 
-    // A cross certificate has the key of an authority, and the key of the authority that signed it.
+    // A cross certificate contains a CA's key followed by its signer's key.
     private static HashSet<string> FindTrustedKeys(ByteString certificatePem, ByteString rootPem)
     {
         var trusted = Blocks(rootPem, "ROOT").Select(static root => root[0]).ToHashSet(StringComparer.Ordinal);
         string[][] crosses = [.. Blocks(certificatePem, "CROSS")];
         while (Array.Exists(crosses, cross => trusted.Contains(cross[1]) && trusted.Add(cross[0])))
         {
-            // Another cross certificate can be trusted now.
+            // Repeat, because the newly trusted key may validate another cross certificate.
         }
 
         return trusted;

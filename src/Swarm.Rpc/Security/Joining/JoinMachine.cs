@@ -10,9 +10,9 @@ namespace Swarm.Rpc;
 /// <see cref="Next"/> return, and passes the outcome to <see cref="Next"/>. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A join has three steps. The node fetches the root certificate over an unverified connection and compares it with the token. Then it
-/// sends a certificate request. Then it asks for the status until the certificate for this request is issued. A renewal does not need the
-/// first step. Each step is tried <see cref="JoinOptions.MaxTries"/> times.
+/// To join, the node fetches the root certificate over an unverified connection and checks it against the token, submits a certificate
+/// request, and polls until the certificate is issued. Renewal skips fetching the root. Each step is attempted up to
+/// <see cref="JoinOptions.MaxTries"/> times.
 /// </remarks>
 internal sealed class JoinMachine
 {
@@ -31,7 +31,7 @@ internal sealed class JoinMachine
 
     /// <summary>Creates a state machine for a join or a renewal.</summary>
     /// <param name="issuer">Creates the key and reads the issued certificate.</param>
-    /// <param name="current">The credentials to renew. Null for a join.</param>
+    /// <param name="current">The credentials to renew, or null to join.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
     public JoinMachine(CertificateIssuer issuer, JoinOptions options, NodeCredentials? current = null)
     {
@@ -59,9 +59,9 @@ internal sealed class JoinMachine
         return _last;
     }
 
-    /// <summary>Processes the outcome of the last step and returns the next step.</summary>
-    /// <returns>The step to execute. <see cref="JoinStep.Done"/> and <see cref="JoinStep.Failed"/> are the last steps.</returns>
-    /// <exception cref="InvalidOperationException">The outcome does not belong to the last step.</exception>
+    /// <summary>Processes the previous step's outcome and returns the next step.</summary>
+    /// <returns>The step to execute. <see cref="JoinStep.Done"/> and <see cref="JoinStep.Failed"/> are terminal.</returns>
+    /// <exception cref="InvalidOperationException">The outcome does not match the previous step.</exception>
     public JoinStep Next(JoinOutcome outcome, DateTimeOffset now)
     {
         JoinStep next = (_last, outcome) switch
@@ -132,7 +132,7 @@ internal sealed class JoinMachine
             );
         }
 
-        // The status can still contain the previous certificate of the node. Only a certificate for this request is accepted.
+        // The status may still contain the node's previous certificate, so accept only one issued for this request.
         bool issued =
             state is IssuanceStatus.Types.State.Issued or IssuanceStatus.Types.State.Rotate
             && certificate is { Certificate_.IsEmpty: false }
@@ -192,7 +192,7 @@ internal sealed class JoinMachine
             return new JoinStep.Failed(Explain(error));
         }
 
-        // A manager responds to the status call only when the certificate is issued. So a timeout of this call is not a failure.
+        // The status call is a long poll that returns once the certificate is issued, so a timeout is not a failure.
         if (IsWaiting(again, error))
         {
             return ++_polls >= _options.MaxPolls ? new JoinStep.Failed(error) : again;
@@ -239,15 +239,15 @@ internal sealed class JoinMachine
 internal abstract record JoinStep
 {
     /// <summary>
-    /// Call CA.GetRootCACertificate without verification of the server. Then report <see cref="JoinOutcome.RootReceived"/> or
+    /// Call CA.GetRootCACertificate without verifying the server, then report <see cref="JoinOutcome.RootReceived"/> or
     /// <see cref="JoinOutcome.CallFailed"/>.
     /// </summary>
     public sealed record FetchRoot(TimeSpan Timeout) : JoinStep;
 
     /// <summary>
-    /// Call NodeCA.IssueNodeCertificate and trust the root certificate. The server name is
-    /// <see cref="SwarmRoleNames.CertificateAuthority"/>. For a join, use no client certificate. For a renewal, use the current one. Then
-    /// report <see cref="JoinOutcome.Requested"/> or <see cref="JoinOutcome.CallFailed"/>.
+    /// Call NodeCA.IssueNodeCertificate, then report <see cref="JoinOutcome.Requested"/> or <see cref="JoinOutcome.CallFailed"/>. Verify
+    /// the server against the root certificate and the name <see cref="SwarmRoleNames.CertificateAuthority"/>. Present the current
+    /// certificate when renewing, and none when joining.
     /// </summary>
     /// <param name="RootPem">The root certificate to trust.</param>
     /// <param name="Request">The request to send. It contains the join token, so do not log it.</param>
@@ -258,7 +258,7 @@ internal abstract record JoinStep
     }
 
     /// <summary>
-    /// Call NodeCA.NodeCertificateStatus on the same kind of connection as for <see cref="RequestCertificate"/>. Then report
+    /// Call NodeCA.NodeCertificateStatus with the same connection settings as <see cref="RequestCertificate"/>, then report
     /// <see cref="JoinOutcome.StatusReceived"/> or <see cref="JoinOutcome.CallFailed"/>.
     /// </summary>
     /// <param name="RootPem">The root certificate to trust.</param>
@@ -271,12 +271,12 @@ internal abstract record JoinStep
     /// <param name="Then">The step after the delay, for information only.</param>
     public sealed record Pause(TimeSpan Time, JoinStep Then) : JoinStep;
 
-    /// <summary>The last step: the node has its certificate.</summary>
+    /// <summary>A terminal step indicating that the certificate was issued.</summary>
     /// <param name="Credentials">The certificate, its key and the root certificate.</param>
     public sealed record Done(NodeCredentials Credentials) : JoinStep;
 
-    /// <summary>The last step: the operation failed.</summary>
-    /// <param name="Error">The error. Its message has one line.</param>
+    /// <summary>A terminal step indicating that the operation failed.</summary>
+    /// <param name="Error">The error, with a one-line message.</param>
     public sealed record Failed(SwarmException Error) : JoinStep;
 }
 
@@ -296,6 +296,6 @@ internal abstract record JoinOutcome
 
     public sealed record CallFailed(SwarmException Error) : JoinOutcome;
 
-    /// <summary>The delay has passed.</summary>
+    /// <summary>The delay has elapsed.</summary>
     public sealed record PauseOver : JoinOutcome;
 }

@@ -5,19 +5,18 @@ using Swarm.Core;
 
 namespace Swarm.Rpc;
 
-/// <summary>Options for a join or a renewal. Do not change them after the operation has started.</summary>
+/// <summary>Options for joining a cluster or renewing a certificate. Do not change them after the operation has started.</summary>
 public sealed class JoinOptions
 {
     /// <summary>
-    /// Gets or sets the join token. Null for a renewal. If a join has no token, the node trusts the first root certificate that it
-    /// receives.
+    /// Gets or sets the join token, or null for a renewal. A node that joins without a token trusts the first root certificate it receives.
     /// </summary>
     public JoinToken? Token { get; set; }
 
-    /// <summary>Gets or sets the initial availability of the node. Default: active, so the node can receive tasks immediately.</summary>
+    /// <summary>Gets or sets the node's initial availability. The default is active, so the node can receive tasks immediately.</summary>
     public NodeSpec.Types.Availability Availability { get; set; } = NodeSpec.Types.Availability.Active;
 
-    /// <summary>Gets or sets how often each step is tried. Default: 5. Minimum: 1.</summary>
+    /// <summary>Gets or sets the maximum number of attempts per step. Must be at least 1. The default is 5.</summary>
     public int MaxTries { get; set; } = 5;
 
     /// <summary>
@@ -26,20 +25,20 @@ public sealed class JoinOptions
     /// </summary>
     public int AddressCount { get; set; } = 1;
 
-    /// <summary>Gets or sets the delay between two tries. Default: 2 s.</summary>
+    /// <summary>Gets or sets the delay between attempts. The default is 2 seconds.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>Gets or sets the timeout for one call. Default: 5 s. Must be greater than 0.</summary>
+    /// <summary>Gets or sets the per-call timeout. Must be positive. The default is 5 seconds.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Gets or sets the maximum number of status calls. Then the operation fails. Default: 60, which is five minutes with calls of 5 s.
-    /// Minimum: 1.
+    /// Gets or sets the maximum number of status polls before the operation fails. Must be at least 1. The default is 60, or five minutes
+    /// at 5 seconds per call.
     /// </summary>
     public int MaxPolls { get; set; } = 60;
 
-    /// <summary>Gets or sets the action that receives the error of a call before the next try.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets or sets a callback that receives a failed call's error before the call is retried.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action<SwarmException>? CallFailed { get; set; }
 

@@ -11,8 +11,8 @@ namespace Swarm.Rpc;
 
 /// <summary>The token that a new node needs to join a cluster: <c>SWMTKN-1-DIGEST-SECRET</c>. Immutable.</summary>
 /// <remarks>
-/// The digest identifies the root certificate that the node can trust. It is the SHA-256 hash of the exact PEM bytes (50 characters in base
-/// 36). The secret proves to the managers that the node may join, and defines its role. It has 16 random bytes (25 characters in base 36).
+/// The digest pins the root certificate: it is the SHA-256 hash of the exact PEM bytes (50 base-36 characters). The secret is 16 random
+/// bytes (25 base-36 characters) that authorize the node to join and determine its role.
 /// </remarks>
 public sealed class JoinToken
 {
@@ -31,18 +31,18 @@ public sealed class JoinToken
         RootDigest = rootDigest;
     }
 
-    /// <summary>Gets the complete token. This is a secret: give it only to nodes and never log it.</summary>
+    /// <summary>Gets the full token, including its secret. Share it only with nodes and never log it.</summary>
     public string Text { get; }
 
-    /// <summary>Gets the digest of the root certificate, 50 characters in base 36.</summary>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Gets the root certificate digest as 50 base-36 characters.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public string RootDigest { get; }
 
     /// <summary>Creates a token.</summary>
     /// <param name="rootPem">The exact bytes of the root certificates that managers send to joining nodes.</param>
     /// <param name="secret">Exactly <see cref="SecretBytes"/> random bytes.</param>
-    /// <exception cref="ArgumentException">The secret has another length.</exception>
+    /// <exception cref="ArgumentException">The secret has the wrong length.</exception>
     public static JoinToken Create(ByteString rootPem, ReadOnlySpan<byte> secret)
     {
         if (secret.Length != SecretBytes)
@@ -55,9 +55,9 @@ public sealed class JoinToken
     }
 
     /// <summary>Parses a token.</summary>
-    /// <param name="text">The text that the user entered. Spaces around it are ignored.</param>
+    /// <param name="text">The token to parse. Leading and trailing whitespace is ignored.</param>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the token is not valid. The message says why and how to get a valid token. It never contains the token.
+    /// InvalidArgument: the token is invalid. The message explains the problem and how to get a valid token, without revealing the token.
     /// </exception>
     public static JoinToken Parse(string? text)
     {
@@ -104,14 +104,14 @@ public sealed class JoinToken
         return new JoinToken(token, parts[skip]);
     }
 
-    /// <summary>Checks whether the token belongs to a root certificate.</summary>
+    /// <summary>Checks whether the token matches a root certificate.</summary>
     /// <param name="rootPem">The exact bytes received.</param>
     /// <returns>True if the digests are equal.</returns>
     public bool Matches(ByteString rootPem) => FixedTimeEquals(RootDigest, DigestOf(rootPem));
 
-    /// <summary>Checks that a root certificate belongs to the token.</summary>
+    /// <summary>Throws if a root certificate does not match the token.</summary>
     /// <param name="rootPem">The exact bytes received.</param>
-    /// <exception cref="SwarmException">PermissionDenied: the root certificate does not belong to the token.</exception>
+    /// <exception cref="SwarmException">PermissionDenied: the root certificate does not match the token.</exception>
     public void CheckRoot(ByteString rootPem)
     {
         if (!Matches(rootPem))
@@ -120,24 +120,21 @@ public sealed class JoinToken
         }
     }
 
-    /// <summary>Computes the digest of a root certificate in the form that tokens contain.</summary>
+    /// <summary>Computes a root certificate's digest in the format used in tokens.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>
-    /// <returns>50 characters in base 36.</returns>
+    /// <returns>The digest as 50 base-36 characters.</returns>
     internal static string DigestOf(ByteString rootPem) => Base36.Format(SHA256.HashData(rootPem.Span), DigestLength);
 
-    /// <summary>
-    /// Compares a token that a node sent with a stored token. The duration does not depend on the position of a difference, so it reveals
-    /// nothing about the stored token.
-    /// </summary>
-    /// <param name="stored">The stored token. An empty token is never equal.</param>
+    /// <summary>Compares a received token with a stored token in constant time to prevent timing attacks.</summary>
+    /// <param name="stored">The stored token. An empty token never matches.</param>
     /// <param name="given">The token that the node sent.</param>
     /// <returns>True if they are equal.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool FixedTimeEquals(string stored, string given) =>
         stored.Length > 0 && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(stored), Encoding.UTF8.GetBytes(given));
 
-    /// <summary>Returns the token without its secret. You can log this text.</summary>
+    /// <summary>Returns the token with its secret redacted, making it safe to log.</summary>
     /// <returns>SWMTKN-1-DIGEST-….</returns>
     public override string ToString() => Text[..^SecretLength] + "…";
 

@@ -9,39 +9,37 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// Gets certificates for a node: the first certificate with a join token, and later certificates by renewal. It executes a
-/// <see cref="JoinMachine"/> over a transport. It does not store the credentials and does not replace the current ones. Thread-safe.
+/// Obtains a node's initial certificate with a join token, and renews it later, by running a <see cref="JoinMachine"/> over a transport.
+/// The caller is responsible for storing and applying the new credentials. Thread-safe.
 /// </summary>
 /// <param name="transport">The transport for calls to managers.</param>
 /// <param name="issuer">Creates keys and reads certificates.</param>
 /// <param name="logger">Receives a message for each failed attempt.</param>
-/// <remarks>In a simulation, call the methods in a mailbox.</remarks>
+/// <remarks>In a simulation, call these methods from a mailbox.</remarks>
 public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issuer, TimeProvider time, ILogger? logger = null)
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 
-    /// <summary>Gets the first certificate of a node.</summary>
-    /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called again after a call without progress.</param>
-    /// <param name="options">The join token and the limits.</param>
+    /// <summary>Obtains a node's initial certificate.</summary>
+    /// <param name="pick">Returns the HOST:PORT of the manager to call. Invoked again whenever a call makes no progress.</param>
+    /// <param name="options">The join token and retry settings.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="SwarmException">
-    /// The node cannot get a certificate. The message contains the reason in one line. For example, no manager is reachable, the token
-    /// belongs to another cluster, or the managers reject the token.
+    /// A certificate could not be obtained, for example because no manager is reachable, or the token was rejected or is for a different
+    /// cluster. The one-line message gives the reason.
     /// </exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public Task<NodeCredentials> JoinAsync(Func<string> pick, JoinOptions options, CancellationToken cancellationToken) =>
         RunAsync(new JoinMachine(issuer, options), pick, null, cancellationToken);
 
-    /// <summary>Gets a new certificate, with the role that the node has in the cluster now.</summary>
-    /// <param name="pick">Returns the address of the manager to call, HOST:PORT. It is called again after a call without progress.</param>
-    /// <param name="current">The credentials to renew. They also authenticate this node.</param>
-    /// <param name="options">The limits. A join token in the options is ignored.</param>
+    /// <summary>Obtains a new certificate for the node's current role.</summary>
+    /// <param name="pick">Returns the HOST:PORT of the manager to call. Invoked again whenever a call makes no progress.</param>
+    /// <param name="current">The credentials to renew, which also authenticate the request.</param>
+    /// <param name="options">The retry settings. Any join token is ignored.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>
-    /// The new credentials. If the role of the node was changed a moment ago, they can still have the old role. Then renew again.
-    /// </returns>
-    /// <exception cref="SwarmException">The certificate cannot be renewed. The message contains the reason in one line.</exception>
-    /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
+    /// <returns>The new credentials. Just after a role change they may still have the old role; if so, renew again.</returns>
+    /// <exception cref="SwarmException">The certificate could not be renewed. The one-line message gives the reason.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public Task<NodeCredentials> RenewAsync(
         Func<string> pick,
         NodeCredentialsSource current,
@@ -107,7 +105,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         {
             cancellationToken.ThrowIfCancellationRequested();
 
-            // The connection can be the cause, so the next attempt opens a new connection.
+            // The connection may be at fault, so reconnect on the next attempt.
             await authority.DisposeAsync();
             SwarmException error = Explain(e, address);
             RpcLog.EnrolStepFailed(_logger, Describe(step), address, error.Message);
@@ -126,7 +124,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private static SwarmException Explain(RpcException e, string address) =>
         e switch
         {
-            // The status contains no text if the deadline of this call passed.
+            // The status has no detail when the deadline expired locally.
             { StatusCode: StatusCode.DeadlineExceeded, Status.Detail.Length: 0 } => new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
                 $"no response from {address} in time. Check the address and that the manager is running.",
@@ -149,7 +147,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         CancellationToken cancellationToken
     )
     {
-        // The connection to a server that sent the wrong root is still open.
+        // Close any connection left open to a server that sent the wrong root.
         await authority.DisposeAsync();
         GetRootCACertificateResponse response = await authority
             .OpenUnverified(address)
@@ -188,8 +186,8 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private CallOptions Options(TimeSpan timeout, CancellationToken cancellationToken) =>
         new(deadline: time.GetUtcNow().UtcDateTime + timeout, cancellationToken: cancellationToken);
 
-    // Calls to the same manager share a connection, because a TLS handshake costs the manager more than the certificate.
-    // The root does not change during one join.
+    // Calls to the same manager share a connection, because a TLS handshake costs the manager more than issuing the certificate. The root
+    // does not change during a join.
     private sealed class AuthorityConnection(IRpcTransport transport, NodeCredentialsSource? current) : IAsyncDisposable
     {
         private IRpcConnection? _connection;
@@ -207,7 +205,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
 
         public async ValueTask<NodeCA.NodeCAClient> OpenAsync(Google.Protobuf.ByteString root, string address)
         {
-            // If the server cannot be trusted, the next handshake fails with the reason.
+            // If the server is untrusted, reconnect so that the handshake fails with a specific reason.
             if (address != _address || _pendingRoot?.TryTrust(root) == false)
             {
                 await DisposeAsync();

@@ -6,10 +6,7 @@ using Google.Protobuf;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>
-/// Reads and writes encrypted private keys as PEM text with the label <c>SWARM SEALED KEY</c>. The label shows people what the file
-/// contains.
-/// </summary>
+/// <summary>Reads and writes encrypted private keys as PEM text, labeled <c>SWARM SEALED KEY</c> to make the file recognizable.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class EncryptedKeyPem
 {
@@ -17,7 +14,7 @@ public static class EncryptedKeyPem
     private static readonly byte[] Begin = Encoding.ASCII.GetBytes($"-----BEGIN {Label}-----");
 
     /// <summary>Checks whether a key file contains an encrypted key.</summary>
-    /// <param name="stored">The content of the file.</param>
+    /// <param name="stored">The file contents.</param>
     public static bool IsEncrypted(ByteString stored)
     {
         ArgumentNullException.ThrowIfNull(stored);
@@ -29,7 +26,7 @@ public static class EncryptedKeyPem
     public static ByteString Write(ReadOnlySpan<byte> payload) => ByteString.CopyFromUtf8(PemEncoding.WriteString(Label, payload) + "\n");
 
     /// <summary>Reads an encrypted key from PEM.</summary>
-    /// <returns>The encrypted bytes. Null if the text is incomplete or has another label.</returns>
+    /// <returns>The encrypted bytes, or null if the PEM is incomplete or has a different label.</returns>
     public static byte[]? Read(ByteString stored)
     {
         string text = stored?.ToStringUtf8() ?? "";

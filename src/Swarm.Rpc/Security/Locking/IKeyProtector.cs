@@ -8,20 +8,19 @@ namespace Swarm.Rpc;
 /// </summary>
 public interface IKeyProtector
 {
-    /// <summary>
-    /// Converts a key into the form in which it must be stored now. The key is encrypted if the manager is locked, otherwise it is
-    /// unchanged.
-    /// </summary>
-    /// <param name="keyPem">The key in PEM.</param>
+    /// <summary>Prepares a key for storage, encrypting it if the manager is locked and returning it unchanged otherwise.</summary>
+    /// <param name="keyPem">The PEM-encoded key.</param>
     /// <returns>The content to store.</returns>
     ByteString Protect(ByteString keyPem);
 
     /// <summary>Reads a stored key, encrypted or not.</summary>
     /// <param name="stored">The stored content.</param>
-    /// <param name="isCurrent">True if <see cref="Protect"/> would return the same form now. If false, store the key again.</param>
-    /// <returns>The key in PEM.</returns>
+    /// <param name="isCurrent">
+    /// True if the key is stored in the form that <see cref="Protect"/> currently produces; false if it needs to be rewritten.
+    /// </param>
+    /// <returns>The PEM-encoded key.</returns>
     /// <exception cref="Core.SwarmException">
-    /// FailedPrecondition: the key is damaged, or it is encrypted with a key that is not available.
+    /// FailedPrecondition: the key is corrupt, or the key that encrypted it is unavailable.
     /// </exception>
     ByteString Unprotect(ByteString stored, out bool isCurrent);
 }

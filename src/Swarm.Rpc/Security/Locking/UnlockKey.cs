@@ -7,13 +7,13 @@ using Swarm.Core;
 namespace Swarm.Rpc;
 
 /// <summary>
-/// The key that unlocks locked managers when they start. It encrypts the keys that managers store on disk. The cluster stores it, and
-/// operators keep a copy. Immutable.
+/// An immutable key that encrypts managers' on-disk keys and is required to start a locked manager. The cluster stores it, and operators
+/// keep a copy.
 /// </summary>
-/// <remarks>The text has the same form as in SwarmKit: <c>SWMKEY-1-</c> and 32 bytes in Base64 without padding (43 characters).</remarks>
+/// <remarks>The string format matches SwarmKit's: <c>SWMKEY-1-</c> followed by 32 bytes in unpadded Base64 (43 characters).</remarks>
 public sealed class UnlockKey : IEquatable<UnlockKey>
 {
-    /// <summary>The length of the key in bytes: 32.</summary>
+    /// <summary>The key length, in bytes.</summary>
     internal const int KeyBytes = 32;
 
     private const string Prefix = "SWMKEY-1-";
@@ -25,14 +25,14 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
 
     private UnlockKey(byte[] bytes) => _bytes = bytes;
 
-    /// <summary>Gets the key as text. This is a secret: never log it.</summary>
+    /// <summary>Gets the key as a string. Treat it as a secret and never log it.</summary>
     public string Text => Prefix + Convert.ToBase64String(_bytes).TrimEnd('=');
 
-    /// <summary>Gets the bytes of the key. This is a secret.</summary>
+    /// <summary>Gets the raw key bytes. Treat them as a secret.</summary>
     public ReadOnlySpan<byte> Bytes => _bytes;
 
     /// <summary>Creates a new key.</summary>
-    /// <param name="issuer">Creates the random bytes: two secrets of join tokens.</param>
+    /// <param name="issuer">The issuer that supplies the random bytes.</param>
     public static UnlockKey Create(CertificateIssuer issuer)
     {
         ArgumentNullException.ThrowIfNull(issuer);
@@ -40,9 +40,9 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     }
 
     /// <summary>Creates a key from its bytes, for example from the cluster object.</summary>
-    /// <param name="bytes">Exactly <see cref="KeyBytes"/> bytes. They are copied.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the number of bytes is wrong.</exception>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <param name="bytes">Exactly <see cref="KeyBytes"/> bytes, which are copied.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the key has the wrong length.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) =>
         bytes.Length == KeyBytes
@@ -50,9 +50,9 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
             : throw Invalid($"an unlock key must have {KeyBytes} bytes, but this key has {bytes.Length}");
 
     /// <summary>Parses a key.</summary>
-    /// <param name="text">The text that the user entered. Spaces around it are ignored.</param>
+    /// <param name="text">The key to parse. Leading and trailing whitespace is ignored.</param>
     /// <exception cref="SwarmException">
-    /// InvalidArgument: the key is not valid. The message says why and how to get a valid key. It never contains the key.
+    /// InvalidArgument: the key is invalid. The message explains the problem and how to get a valid key, without revealing the key.
     /// </exception>
     public static UnlockKey Parse(string? text)
     {
@@ -84,7 +84,7 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
             : throw Invalid($"after {Prefix}, an unlock key contains only letters, digits, '+' and '/'. {HowToGetIt}");
     }
 
-    /// <summary>Gets the bytes of the key in the form that the cluster object contains.</summary>
+    /// <summary>Gets the key bytes as stored in the cluster object.</summary>
     /// <returns>A copy of the bytes.</returns>
     public ByteString ToByteString() => ByteString.CopyFrom(_bytes);
 
@@ -97,8 +97,8 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     /// <inheritdoc/>
     public override int GetHashCode() => BitConverter.ToInt32(SHA256.HashData(_bytes));
 
-    /// <summary>Returns a text that does not contain the secret.</summary>
-    /// <returns>The prefix of an unlock key.</returns>
+    /// <summary>Returns the key with its secret redacted.</summary>
+    /// <returns>The key prefix followed by an ellipsis.</returns>
     public override string ToString() => Prefix + "…";
 
     private static bool IsBase64(char c) => char.IsAsciiLetterOrDigit(c) || c is '+' or '/';

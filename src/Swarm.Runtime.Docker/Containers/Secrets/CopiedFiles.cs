@@ -7,19 +7,19 @@ using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Secrets;
 
-/// <summary>Copies secrets and configs into a container, for engines that cannot mount the files of this machine.</summary>
+/// <summary>Copies secrets and configs into a container when the engine cannot mount this machine's files.</summary>
 /// <remarks>
-/// The engine copies files only to the disk, because a container has no tmpfs before its start. Secrets get an anonymous volume, which the
-/// engine deletes with the container. So <c>docker commit</c> and <c>docker export</c> do not contain them.
+/// The copies are stored on disk, because a tmpfs does not exist until the container starts. Secrets go in an anonymous volume, which is
+/// deleted with the container and excluded from <c>docker commit</c> and <c>docker export</c>.
 /// </remarks>
 internal static class CopiedFiles
 {
     private const string Secrets = "/run/secrets";
 
-    /// <summary>Plans the volumes that the copies need.</summary>
-    /// <param name="files">The files of the task.</param>
-    /// <param name="mounts">The mounts of the task.</param>
-    /// <param name="isReadOnly">True if the root file system of the container is read-only.</param>
+    /// <summary>Determines which volumes are needed to hold the copied files.</summary>
+    /// <param name="files">The task's files.</param>
+    /// <param name="mounts">The task's mounts.</param>
+    /// <param name="isReadOnly">True if the container's root file system is read-only.</param>
     /// <returns>The directories that need an anonymous volume.</returns>
     /// <exception cref="TaskControllerException">Fatal: a file cannot be copied to its target.</exception>
     public static IReadOnlyList<string> PlanVolumes(IReadOnlyList<DependencyFile> files, IReadOnlyList<Mount> mounts, bool isReadOnly)
@@ -29,7 +29,7 @@ internal static class CopiedFiles
         {
             bool isSecret = IsBelow(file.Target, Secrets);
 
-            // A tmpfs would hide the copy. Other mounts would keep it after the end of the task, and share it with other tasks.
+            // A tmpfs would hide the copy. In other mounts, it would outlive the task and be visible to other tasks.
             if (mounts.FirstOrDefault(m => IsBelow(file.Target, m.Target) && !(isSecret && IsBelow(Secrets, m.Target))) is { } mount)
             {
                 throw Rejected(file, $"it is inside the mount at '{mount.Target}'. Use a target outside of this mount");
@@ -65,7 +65,7 @@ internal static class CopiedFiles
     {
         foreach (DependencyFile file in files.Where(static f => f.HostPath is null))
         {
-            // The engine creates missing directories. But it accepts a read-only container only if the start of the path is a volume.
+            // The engine creates missing directories, but in a read-only container the extraction root must be a volume.
             string start = "";
             if (IsBelow(file.Target, Secrets))
             {

@@ -8,13 +8,13 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Secrets;
 
-/// <summary>Plans the files for the secrets and configs of a task.</summary>
+/// <summary>Plans a task's secret and config files.</summary>
 internal static class DependencyPlanner
 {
     private const string SecretsInside = "/run/secrets/";
     private const string ConfigsInside = "/";
 
-    /// <summary>Gets the files in the order of the specification, secrets first.</summary>
+    /// <summary>Gets the files in spec order, secrets first.</summary>
     /// <exception cref="TaskControllerException">Fatal: a target is not a valid file name. Temporary: a
     /// secret or config has not arrived on this node.</exception>
     public static IReadOnlyList<DependencyFile> Plan(ClusterTask task, ContainerSpec spec, ContainerPlanContext context)
@@ -29,7 +29,7 @@ internal static class DependencyPlanner
             files.Add(File(context, task.Id, files.Count, what, target, SecretsInside, secret.Spec.Data));
         }
 
-        // The runtime uses some configs directly, for example as a credential spec. They need no file.
+        // Configs that the runtime consumes directly, such as credential specs, need no file.
         foreach (ConfigReference reference in spec.Configs.Where(static r => r.TargetCase != ConfigReference.TargetOneofCase.Runtime))
         {
             string what = $"config {reference.ConfigName}";
@@ -41,12 +41,12 @@ internal static class DependencyPlanner
         return files;
     }
 
-    /// <summary>Gets the directory for the files of a task.</summary>
-    /// <exception cref="TaskControllerException">The task id is not a valid directory name.</exception>
+    /// <summary>Gets the directory for a task's files.</summary>
+    /// <exception cref="TaskControllerException">The task ID is not a valid directory name.</exception>
     public static string DirectoryOf(string root, string taskId) =>
         IsName(taskId) ? Path.Combine(root, taskId) : throw new TaskControllerException($"'{taskId}' is not a valid id");
 
-    /// <summary>Checks whether an id can be the name of a directory.</summary>
+    /// <summary>Checks whether an ID is safe to use as a directory name.</summary>
     public static bool IsName(string id) => id.Length > 0 && id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
     private static DependencyFile File(
@@ -70,7 +70,8 @@ internal static class DependencyPlanner
         );
     }
 
-    // As in Docker, the target ../x is the file /run/x. The class Path would use the rules of this machine, and not those of the container.
+    // As in Docker, the secret target ../x resolves to /run/x. Avoid System.IO.Path, which follows the host's path rules rather than the
+    // container's.
     private static string Inside(string name, string inside, string what)
     {
         if (name.TrimEnd('/').Split('/')[^1] is "" or "." or ".." || name.Contains('\0', StringComparison.Ordinal))
@@ -113,12 +114,10 @@ internal static class DependencyPlanner
         new(TaskControllerErrorKind.Temporary, $"this node has not yet received {what} ({id})");
 }
 
-/// <summary>
-/// A secret or config as a file. This type is a class and not a record, because ToString of a record would print the data.
-/// </summary>
+/// <summary>A secret or config file. This is not a record, because the generated <c>ToString</c> would print the data.</summary>
 internal sealed class DependencyFile(string? hostPath, string target, ByteString data, uint user, uint group, UnixFileMode mode)
 {
-    /// <summary>The file on the host that the container mounts. Null if the data is copied into the container.</summary>
+    /// <summary>The host file that the container mounts, or null if the data is copied into the container.</summary>
     public string? HostPath => hostPath;
 
     /// <summary>The path in the container.</summary>
@@ -126,10 +125,10 @@ internal sealed class DependencyFile(string? hostPath, string target, ByteString
 
     public ByteString Data => data;
 
-    /// <summary>The id of the file's owner, on the host and in the container.</summary>
+    /// <summary>The owner's user ID, both on the host and in the container.</summary>
     public uint User => user;
 
-    /// <summary>The id of the file's group.</summary>
+    /// <summary>The file's group ID.</summary>
     public uint Group => group;
 
     public UnixFileMode Mode => mode;

@@ -6,9 +6,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Docker.Secrets;
 
 /// <summary>
-/// Stores secrets and configs of containers as files on this host. Each task has its own directory below a directory that only its owner
-/// can enter. Engines on this host mount the single files into containers. The files are in memory if the system supports it. Thread-safe
-/// for different tasks.
+/// Stores secrets and configs as host files, in memory where possible, for a local engine to mount individually. Each task gets a
+/// subdirectory of an owner-only directory. Thread-safe across different tasks.
 /// </summary>
 [SupportedOSPlatform("linux")]
 internal static class SecretsFiles
@@ -16,25 +15,26 @@ internal static class SecretsFiles
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const int WriteAndEnter = 3;
 
-    // The lock prevents the deletion of an empty directory between its creation and its first file.
+    // Keeps cleanup from deleting a newly created directory while it is still empty.
     private static readonly Lock CreationLock = new();
 
-    /// <summary>Finds a directory in memory for a node on this host. Returns null if there is none.</summary>
-    /// <param name="nodeKey">A key that is unique on this host, for example the node id. It can contain letters, digits, '-' and
-    /// '_'.</param>
+    /// <summary>Gets a tmpfs-backed directory path for a node, or null if none is available.</summary>
+    /// <param name="nodeKey">A key that is unique on this host, such as the node ID. It can contain letters, digits, '-' and '_'.</param>
     public static string? FindMemory(string nodeKey) =>
         new[] { "/run", "/dev/shm" }
             .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
             .Select(root => DependencyPlanner.DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
             .FirstOrDefault();
 
-    /// <summary>Writes the files of a task. Deletes old files first. Does nothing if the list is empty.</summary>
-    /// <exception cref="TaskControllerException">The files cannot be written. Examples: the directory belongs to another user, or the disk
-    /// is full. No files of the task remain.</exception>
-    /// <param name="root">The directory of the node.</param>
-    /// <param name="taskId">The id of the task.</param>
+    /// <summary>Writes a task's files, deleting any previous ones first. Does nothing if the list is empty.</summary>
+    /// <exception cref="TaskControllerException">
+    /// The files cannot be written, for example because another user owns the directory or the disk is full. Any files already written are
+    /// deleted.
+    /// </exception>
+    /// <param name="root">The node's secrets directory.</param>
+    /// <param name="taskId">The task ID.</param>
     /// <param name="files">The files to write.</param>
-    /// <param name="above">A parent directory that must also belong to this user. Null for none.</param>
+    /// <param name="above">An optional parent directory that must also be owned by the current user.</param>
     public static void Write(string root, string taskId, IReadOnlyList<DependencyFile> files, string? above = null)
     {
         if (files.Count == 0)
@@ -64,7 +64,7 @@ internal static class SecretsFiles
         }
     }
 
-    /// <summary>Deletes the files of a task. Also succeeds if there are none.</summary>
+    /// <summary>Deletes a task's files, if any.</summary>
     /// <exception cref="TaskControllerException">The files cannot be deleted.</exception>
     public static void Delete(string root, string taskId)
     {
@@ -80,7 +80,7 @@ internal static class SecretsFiles
         }
     }
 
-    /// <summary>Deletes the files of all old tasks, and the directory itself if it is empty. Other files are kept.</summary>
+    /// <summary>Deletes the directories of unknown tasks, then the root directory if it is empty. Unrelated files are kept.</summary>
     /// <exception cref="TaskControllerException">The files cannot be deleted.</exception>
     public static void DeleteUnknown(string root, Func<string, bool> isKnown)
     {
@@ -129,7 +129,7 @@ internal static class SecretsFiles
         }
     }
 
-    // Root in the container can read all files. So if this program does not run as root, files for root keep their current owner.
+    // When running unprivileged, skip changing the owner to root. The container's root user can read the file anyway.
     private static void Write(DirectoryHandle directory, DependencyFile file)
     {
         uint? user = LibC.IsRoot || file.User != 0 ? file.User : null;
@@ -147,7 +147,7 @@ internal static class SecretsFiles
         }
     }
 
-    // Ignores errors, because the first error is reported.
+    // Best-effort cleanup after a failed write.
     private static void Discard(DirectoryHandle? own, string taskId)
     {
         try
@@ -156,7 +156,7 @@ internal static class SecretsFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The directory cannot be deleted.
+            // Do not mask the original error.
         }
     }
 
@@ -165,8 +165,8 @@ internal static class SecretsFiles
         return e is IOException { HResult: Linux.ENOSPC } ? "no space left" : e.Message;
     }
 
-    // Every user can write to the parent directory, so another user may have created this path. Only a directory that belongs to this user,
-    // and that no other user can write to, is used.
+    // The parent may be world-writable, so another user could have created this path. Require a directory that we own and that no other
+    // user can write to.
     private static DirectoryHandle CreateOwn(string root)
     {
         if (!Directory.Exists(root))
@@ -187,7 +187,7 @@ internal static class SecretsFiles
         }
     }
 
-    // A directory of another user contains no files of this program.
+    // A directory owned by another user cannot contain our files.
     private static DirectoryHandle? FindOwn(string root)
     {
         try

@@ -4,7 +4,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>The result of a call to a controller.</summary>
+/// <summary>The outcome of a task controller call.</summary>
 internal readonly record struct CallEnd(CallEndKind Kind, Exception? Error = null)
 {
     public static CallEnd Of(Task ended)
@@ -39,7 +39,7 @@ internal readonly record struct CallEnd(CallEndKind Kind, Exception? Error = nul
         };
 }
 
-/// <summary>The kinds of results of a call.</summary>
+/// <summary>The possible outcomes of a task controller call.</summary>
 [Flags]
 internal enum CallEndKind
 {
@@ -47,7 +47,7 @@ internal enum CallEndKind
     Succeeded = 1,
     Cancelled = 2,
 
-    /// <summary>The work ended with an exit code other than 0.</summary>
+    /// <summary>The workload exited with a nonzero exit code.</summary>
     Exited = 4,
     AlreadyPrepared = 8,
     AlreadyStarted = 16,

@@ -6,7 +6,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>The environment of one case: an executor, its tasks, and a timeout for each call.</summary>
+/// <summary>The context for one test case: an executor, its tasks and a per-call timeout.</summary>
 internal sealed class CaseContext
 {
     private static readonly TimeSpan LookDelay = TimeSpan.FromMilliseconds(5);
@@ -56,7 +56,7 @@ internal sealed class CaseContext
         return subject;
     }
 
-    // The endpoint that a manager creates if the service publishes a port on the task's own node, on any free port.
+    // Mimics the endpoint a manager creates for a host-mode port with a dynamically assigned number.
     private static Endpoint Published(uint port)
     {
         var published = new PortConfig
@@ -87,8 +87,8 @@ internal sealed class CaseContext
         return subject;
     }
 
-    /// <summary>Simulates a crash and a restart of the agent. All controllers are dropped. The next use creates new ones.</summary>
-    /// <param name="callInProgress">A call of the old agent that is in progress. It ends before the new agent starts.</param>
+    /// <summary>Simulates an agent crash and restart. All controllers are dropped and recreated on next use.</summary>
+    /// <param name="callInProgress">An in-flight call from the old agent, which is awaited before the new agent starts.</param>
     public async Task CrashAsync(Task? callInProgress = null)
     {
         foreach (TestedTask subject in _subjects)
@@ -105,7 +105,7 @@ internal sealed class CaseContext
         Executor = await Target.CreateExecutorAsync(Cancellation);
     }
 
-    /// <summary>Waits until a call ends, but not longer than the timeout. The result is in the task.</summary>
+    /// <summary>Waits up to the timeout for a call to complete. Inspect the task for its outcome.</summary>
     public async Task EndAsync(string what, Task call)
     {
         try
@@ -118,7 +118,7 @@ internal sealed class CaseContext
         }
         catch (Exception) when (call.IsCompleted)
         {
-            // The call ran the executor's code. The caller evaluates the result.
+            // The executor's code threw. The caller decides whether that was expected.
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class CaseContext
         Require(CallEnd.Of(call), CallEndKind.Succeeded, what);
     }
 
-    /// <summary>Calls the executor's code. An exception that is thrown synchronously also becomes a failed task.</summary>
+    /// <summary>Invokes executor code, converting a synchronous exception into a faulted task.</summary>
     public static Task Begin(Func<CancellationToken, Task> call, CancellationToken cancel)
     {
         try
@@ -164,7 +164,7 @@ internal sealed class CaseContext
         }
     }
 
-    /// <summary>Repeats a check until it succeeds or the timeout ends. Use it if there is no event for the condition.</summary>
+    /// <summary>Polls until a condition holds or the timeout expires. Use this when there is no event to wait for.</summary>
     public async Task EventuallyAsync(string what, Func<Task<bool>> holds)
     {
         long begin = Time.GetTimestamp();
@@ -175,7 +175,7 @@ internal sealed class CaseContext
         }
     }
 
-    /// <summary>Waits a short time, so that an executor can show forbidden behaviour.</summary>
+    /// <summary>Waits briefly to give the executor a chance to misbehave.</summary>
     public Task WaitShortlyAsync() => Task.Delay(Moment, Time, Cancellation);
 
     /// <summary>Removes all tasks and detaches the executor. A failure here also fails the case.</summary>

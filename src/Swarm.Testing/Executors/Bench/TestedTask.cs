@@ -13,7 +13,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
 
     public ITaskController Controller => _controller ??= bench.Executor.CreateController(Task, dependencies);
 
-    /// <summary>Drops the controller without closing it, like a crash of the agent.</summary>
+    /// <summary>Drops the controller without closing it, as an agent crash would.</summary>
     public void DropController() => _controller = null;
 
     /// <summary>Closes the controller. The next call creates a new one.</summary>
@@ -26,7 +26,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
     public Task<CallEnd> CallAsync(string call, CancellationToken cancel = default) =>
         bench.CallAsync(call, token => Begin(call, token), cancel);
 
-    /// <summary>Starts a call by its name, for example "start".</summary>
+    /// <summary>Starts a controller call by name, such as "start".</summary>
     public Task Begin(string call, CancellationToken cancel) =>
         CaseContext.Begin(
             call switch
@@ -58,7 +58,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
 
     public Task CloseAsync() => ExpectAsync("close", CallEndKind.Succeeded);
 
-    /// <summary>Checks that a wait reports the exit code of the work, or only the error if the executor has no exit codes.</summary>
+    /// <summary>Asserts that a wait reports the expected exit code, or just success or failure if the executor has no exit codes.</summary>
     public async Task ExpectExitAsync(int code)
     {
         CallEnd end = await CallAsync("wait");
@@ -75,7 +75,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
 
     public async Task<WorkObservation> ObserveAsync() => await bench.Target.ObserveAsync(Task, bench.Cancellation);
 
-    /// <summary>Checks that the work runs exactly once. It may start a little later, but never twice.</summary>
+    /// <summary>Waits until the workload is running, and asserts that it was started only once.</summary>
     public Task ExpectRunningAsync() => bench.EventuallyAsync("the work runs", async () =>
         {
             WorkObservation seen = await ObserveAsync();
@@ -83,7 +83,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
             return seen.Running == 1;
         });
 
-    /// <summary>Checks that the work does not run now.</summary>
+    /// <summary>Asserts that the workload is not running.</summary>
     public async Task ExpectStoppedAsync(string after)
     {
         WorkObservation seen = await ObserveAsync();
@@ -91,7 +91,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         ExpectOneStart(seen);
     }
 
-    /// <summary>Checks that the work was never started.</summary>
+    /// <summary>Asserts that the workload was never started.</summary>
     public async Task ExpectUnstartedAsync(string after)
     {
         WorkObservation seen = await ObserveAsync();
@@ -105,7 +105,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         CaseContext.Require(!seen.HasLeftovers, $"after {after} returned, parts of the task still exist");
     }
 
-    /// <summary>Makes the calls that an agent makes before this call.</summary>
+    /// <summary>Makes the calls an agent would make before the given one.</summary>
     public async Task RunUpToAsync(string call)
     {
         if (call is "prepare")
@@ -121,9 +121,9 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         }
     }
 
-    /// <summary>Repeats an interrupted call and makes the next calls, as an agent does. Then removes the task.</summary>
+    /// <summary>Retries an interrupted call and continues as an agent would, then removes the task.</summary>
     /// <param name="call">The interrupted call.</param>
-    /// <param name="firstStart">The valid ends of the start after an interrupted prepare.</param>
+    /// <param name="firstStart">The allowed outcomes of the start call that follows an interrupted prepare.</param>
     public async Task ContinueAsync(string call, CallEndKind firstStart)
     {
         switch (call)
@@ -151,7 +151,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         await RemoveAgainAsync();
     }
 
-    /// <summary>Removes the task with a new controller, in any state. Every case ends with this step.</summary>
+    /// <summary>Removes the task through a new controller, whatever its state. This is the last step of every case.</summary>
     public async Task RemoveAgainAsync()
     {
         DropController();
@@ -167,7 +167,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         );
 }
 
-/// <summary>A wait call for running work.</summary>
+/// <summary>A pending wait on a running workload.</summary>
 internal sealed class PendingWait
 {
     private readonly CaseContext _bench;

@@ -2,8 +2,8 @@
 namespace Swarm.Testing;
 
 /// <summary>
-/// Cancels every call before it starts, and at several times during the call. A cancelled call must end. When the call is repeated, the
-/// task must continue.
+/// Cancels each call before it starts and at several points while it runs. The call must complete, and retrying it must let the task
+/// proceed.
 /// </summary>
 internal static class CancellationCases
 {

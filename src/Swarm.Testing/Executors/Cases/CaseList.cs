@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>Collects the cases that match the features of the target.</summary>
+/// <summary>Collects the cases that apply to the target's features.</summary>
 internal sealed class CaseList(IExecutorConformanceTarget target)
 {
     private readonly List<ConformanceCase> _cases = [];

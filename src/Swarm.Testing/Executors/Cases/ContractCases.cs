@@ -7,7 +7,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>Cases for the description of an executor and for the tasks that it accepts.</summary>
+/// <summary>Tests how an executor describes itself and which tasks it accepts.</summary>
 internal static class ContractCases
 {
     private const ConformanceFeatures Always = ConformanceFeatures.None;

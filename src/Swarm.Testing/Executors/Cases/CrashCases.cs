@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>Cases in which the agent crashes at any time and starts again with the same storage location.</summary>
+/// <summary>Tests that crash the agent at various points and restart it on the same storage.</summary>
 internal static class CrashCases
 {
     private const int Moments = 6;
@@ -66,7 +66,7 @@ internal static class CrashCases
             Task under = subject.Begin(call, dies.Token);
             if (moment == 0)
             {
-                // The first call is not interrupted. It measures the duration of the call.
+                // Let the first call finish to measure how long it takes.
                 await bench.EndAsync(call, under);
                 whole = bench.Time.GetElapsedTime(begin);
             }
@@ -123,7 +123,7 @@ internal static class CrashCases
         CaseContext.Require(seen.Starts is null or 1, $"the work was started {seen.Starts} times, but expected once");
     }
 
-    // The next agent knows from its storage that the task was RUNNING. So its first call is wait.
+    // The restarted agent has the task stored as RUNNING, so its first call is wait.
     private static async Task LostAsync(CaseContext bench)
     {
         TestedTask subject = await bench.StartNewTaskAsync();

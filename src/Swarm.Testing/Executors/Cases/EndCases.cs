@@ -4,7 +4,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing;
 
-/// <summary>Cases for the end of work: with an exit code, by force, or before the start.</summary>
+/// <summary>Tests for workloads that exit, are killed or fail before starting.</summary>
 internal static class EndCases
 {
     private const ConformanceFeatures Exits = ConformanceFeatures.Exits;

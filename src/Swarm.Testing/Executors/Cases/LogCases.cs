@@ -8,7 +8,7 @@ using Swarm.Runtime;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Cases for the output of work. All lines must be readable in order and exactly once, while the work runs and after it has ended.
+/// Tests that every log line can be read exactly once and in order, both while the workload is running and after it exits.
 /// </summary>
 internal static class LogCases
 {
@@ -222,7 +222,7 @@ internal static class LogCases
 
     private static string Text(TaskLogLine line) => $"{line.Stream} {Encoding.UTF8.GetString(line.Data.Span).TrimEnd('\r', '\n')}";
 
-    // Lines of the two streams can be mixed in any order. Each stream keeps its own order.
+    // The two streams may interleave arbitrarily, but each must preserve its order.
     private static void ExpectLines(IEnumerable<string> expected, IReadOnlyList<string> seen)
     {
         string[] sorted = [.. seen.OrderBy(static line => line.StartsWith("Stderr", StringComparison.Ordinal))];

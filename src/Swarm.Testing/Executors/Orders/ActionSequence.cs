@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>
-/// Executes one sequence of actions. Compares each result with the table, and the state of the work with the expected phase.
-/// </summary>
+/// <summary>Runs a sequence of actions, checking each outcome and the resulting workload state against <c>OrderRules</c>.</summary>
 internal sealed class ActionSequence(CaseContext bench)
 {
     private static readonly string[] Calls = ["update", "prepare", "start", "wait", "shutdown", "terminate", "remove", "close"];

@@ -2,8 +2,8 @@
 namespace Swarm.Testing;
 
 /// <summary>
-/// Creates a small number of action sequences that test every allowed pair of consecutive actions in every phase. Uses a greedy algorithm:
-/// each step takes the shortest path to the next untested pair.
+/// Generates a small set of sequences covering every allowed pair of consecutive actions in every phase, by greedily taking the shortest
+/// path to the next uncovered pair.
 /// </summary>
 internal static class OrderCover
 {

@@ -2,18 +2,20 @@
 namespace Swarm.Testing;
 
 /// <summary>
-/// The contract of the eight calls as a table: when each call is allowed, which phase follows, and which result is expected. The work runs
-/// until it is stopped.
+/// The task controller contract as a state table: when each call is allowed, its expected outcome and the next phase. Assumes a workload
+/// that runs until stopped.
 /// </summary>
 internal static class OrderRules
 {
     private const CallEndKind Ended = CallEndKind.Succeeded | CallEndKind.Exited;
 
-    /// <summary>Gets the allowed actions of a phase, always in the same order.</summary>
+    /// <summary>Gets the actions allowed in a phase, in a stable order.</summary>
     public static IEnumerable<CallerAction> Allowed(Phase phase, bool adopts) =>
         Enum.GetValues<CallerAction>().Where(move => (move != CallerAction.Crash || adopts) && Expected(phase, move) != CallEndKind.None);
 
-    /// <summary>Gets the expected results of an action. None if the action is not allowed. A wait for running work ends later.</summary>
+    /// <summary>
+    /// Gets an action's expected outcomes, or None if it is not allowed. A wait on a running workload completes only once it stops.
+    /// </summary>
     public static CallEndKind Expected(Phase phase, CallerAction move) =>
         (phase, move) switch
         {
@@ -44,7 +46,7 @@ internal static class OrderRules
         };
 }
 
-/// <summary>The phase of a task, as its caller knows it.</summary>
+/// <summary>A task's lifecycle phase from the caller's point of view.</summary>
 internal enum Phase
 {
     New,
@@ -54,17 +56,15 @@ internal enum Phase
     /// <summary>The task ran and was stopped.</summary>
     Stopped,
 
-    /// <summary>The task was stopped before it ran. It will never run.</summary>
+    /// <summary>The task was stopped before it started and will never run.</summary>
     Idle,
     Removed,
 
-    /// <summary>
-    /// The task was removed, but a new controller exists for it. This happens if an agent crashes before it stores the removal.
-    /// </summary>
+    /// <summary>The task was removed but has a new controller, as happens when an agent crashes before recording the removal.</summary>
     Gone,
 }
 
-/// <summary>The actions of the caller of a controller.</summary>
+/// <summary>The actions a caller can perform on a task controller.</summary>
 internal enum CallerAction
 {
     Update,
@@ -78,6 +78,6 @@ internal enum CallerAction
     /// <summary>Close the controller, check that it is closed, and continue with a new one.</summary>
     Close,
 
-    /// <summary>Simulate a crash and a restart of the agent.</summary>
+    /// <summary>Simulate an agent crash and restart.</summary>
     Crash,
 }

@@ -5,8 +5,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Testing;
 
 /// <summary>
-/// A simulated machine. Its programs get their mailboxes and their clock from this object. After a crash, none of its queued work and
-/// timers ever runs. Only the thread of the <see cref="SimulationLoop"/> can use it.
+/// A simulated machine that provides mailboxes and a clock to the code it runs. A crash discards its queued work and timers. Use it only
+/// from the <see cref="SimulationLoop"/> thread.
 /// </summary>
 public sealed class SimulatedHost : IMailboxFactory
 {
@@ -26,7 +26,7 @@ public sealed class SimulatedHost : IMailboxFactory
         VitalTimerContext = (SimulatedMailbox)CreateVital("timers");
     }
 
-    /// <summary>Gets the simulation of this host.</summary>
+    /// <summary>Gets the simulation this host belongs to.</summary>
     public SimulationLoop Loop { get; }
 
     /// <summary>Gets the name of the host.</summary>
@@ -38,10 +38,12 @@ public sealed class SimulatedHost : IMailboxFactory
     /// <inheritdoc/>
     public TimeProvider Time { get; }
 
-    /// <summary>Gets or sets the difference between the system time of this host and <see cref="SimulationLoop.Now"/>. Timers do not change with it.</summary>
+    /// <summary>
+    /// Gets or sets the offset of this host's wall clock from <see cref="SimulationLoop.Now"/>. Changing it does not affect timers.
+    /// </summary>
     public TimeSpan ClockOffset { get; set; }
 
-    // Tasks report this id. The real id would change the size of log entries, and so the events of a seed.
+    // Tasks report this ID. A real process ID would vary the size of log entries and break determinism.
     int IMailboxFactory.ProcessId => 0;
 
     internal int Id { get; }
@@ -56,12 +58,12 @@ public sealed class SimulatedHost : IMailboxFactory
 
     internal SimulatedMailbox VitalTimerContext { get; }
 
-    // Its timers also fire while the thread pool is blocked.
+    // A clock whose timers fire even while the thread pool is blocked.
     internal TimeProvider VitalTime { get; }
 
     internal SimulatedLoad Load { get; }
 
-    // A node then measures its load once in a second, as a real one does. Simulations of thousands of nodes leave this out.
+    // Whether the node samples its load every second, as a real node does. Simulations with thousands of nodes leave this off.
     internal bool IsMeasured { get; set; }
 
     /// <inheritdoc/>
@@ -73,11 +75,11 @@ public sealed class SimulatedHost : IMailboxFactory
     ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) => IsMeasured ? Load.Usage : null;
 
     /// <summary>
-    /// Simulates code that blocks its thread, for example with synchronous I/O. The mailbox that runs now processes no other work until the
-    /// time has passed. The code after this call still runs at the current time.
+    /// Simulates a blocking call, such as synchronous I/O, by suspending the current mailbox for the given duration. The calling work item
+    /// still finishes at the current simulated time.
     /// </summary>
-    /// <param name="time">The time to block the mailbox. Must be greater than zero.</param>
-    /// <exception cref="InvalidOperationException">The caller does not run in a mailbox of this host.</exception>
+    /// <param name="time">How long to block the mailbox. Must be greater than zero.</param>
+    /// <exception cref="InvalidOperationException">The caller is not running on one of this host's mailboxes.</exception>
     public void BlockMailbox(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(time, TimeSpan.Zero);
@@ -89,7 +91,7 @@ public sealed class SimulatedHost : IMailboxFactory
         mailbox.Block(time);
     }
 
-    /// <summary>Pauses all programs of the host, like <c>SIGSTOP</c>. Their work and their timers wait until the time has passed.</summary>
+    /// <summary>Suspends all work and timers on the host for the given duration, like <c>SIGSTOP</c>.</summary>
     /// <param name="time">The duration of the pause. Must be greater than zero.</param>
     /// <exception cref="InvalidOperationException">The host is already paused.</exception>
     public void Pause(TimeSpan time)
@@ -109,7 +111,7 @@ public sealed class SimulatedHost : IMailboxFactory
     }
 
     /// <summary>
-    /// Stops the host immediately and permanently, like <c>kill -9</c> for all its programs. To simulate a restart, add a new host.
+    /// Stops the host immediately and permanently, like <c>kill -9</c> on every process. To simulate a restart, add a new host.
     /// </summary>
     public void Crash()
     {

@@ -3,10 +3,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
-/// <summary>What delays the threads of a <see cref="SimulatedHost"/> that runs: its application, its CPU and its disk.</summary>
+/// <summary>Simulates thread pool starvation, CPU throttling and disk latency on a <see cref="SimulatedHost"/>.</summary>
 internal sealed class SimulatedLoad(SimulatedHost host)
 {
-    // Linux pauses a process that has reached its CPU limit in periods of this length.
+    // The period over which Linux enforces CPU limits.
     private static readonly TimeSpan CpuPeriod = TimeSpan.FromMilliseconds(100);
 
     private readonly List<SimulatedMailbox> _waiting = [];
@@ -14,25 +14,25 @@ internal sealed class SimulatedLoad(SimulatedHost host)
     private DateTimeOffset _vitalFreeAt;
     private TimeSpan _cpuTime;
 
-    /// <summary>Gets or sets the time for which each piece of work waits for the thread pool.</summary>
+    /// <summary>Gets or sets how long each work item waits in the thread pool queue.</summary>
     public TimeSpan PoolDelay { get; set; }
 
-    /// <summary>Gets or sets the duration of each write to the log.</summary>
+    /// <summary>Gets or sets the latency of each log write.</summary>
     public TimeSpan DiskDelay { get; set; }
 
-    /// <summary>Gets or sets the CPUs that the process can use. Null: work takes no time.</summary>
+    /// <summary>Gets or sets the number of CPUs available to the process. If null, work takes no time.</summary>
     public double? Cpus { get; set; }
 
-    /// <summary>Gets the time until which the application blocks all threads of the pool. Its timers wait, too.</summary>
+    /// <summary>Gets the time until which the thread pool and its timers are blocked.</summary>
     public DateTimeOffset PoolBlockedUntil { get; private set; }
 
-    /// <summary>Gets whether work waits for the thread pool now.</summary>
+    /// <summary>Gets whether any work is waiting for the thread pool.</summary>
     public bool IsPoolWaiting => _waiting.Exists(static m => m.Kind == MailboxKind.ThreadPool);
 
-    /// <summary>Gets the last time at which work or timers wait for the thread pool.</summary>
+    /// <summary>Gets the latest time at which work or timers are known to be held up by the thread pool.</summary>
     public DateTimeOffset LastPoolWait { get; private set; }
 
-    /// <summary>Gets or sets the bytes that the process can use. Set it before the start. Null: no limit.</summary>
+    /// <summary>Gets or sets the process memory limit in bytes, or null for no limit. Set it before the node starts.</summary>
     public long? MemoryLimit { get; set; }
 
     public ProcessUsage Usage =>
@@ -47,9 +47,10 @@ internal sealed class SimulatedLoad(SimulatedHost host)
         _poolFreeAt = Max(_poolFreeAt, PoolBlockedUntil);
     }
 
-    /// <summary>Uses CPU time on a thread of the pool.</summary>
+    /// <summary>Consumes CPU time on a thread pool thread.</summary>
     /// <remarks>
-    /// This is the worst case of a fair scheduler: all work that waits has a thread, and the vital threads run after each of them had its turn.
+    /// Models the worst case under a fair scheduler: all pending work has a thread, and each gets a time slice before the dedicated threads
+    /// run.
     /// </remarks>
     public void Spend(TimeSpan cpuTime)
     {
@@ -66,7 +67,7 @@ internal sealed class SimulatedLoad(SimulatedHost host)
         }
     }
 
-    /// <summary>Ends all delays. Work that waits continues now.</summary>
+    /// <summary>Clears all delays and resumes any waiting work.</summary>
     public void Reset()
     {
         PoolDelay = TimeSpan.Zero;
@@ -78,8 +79,8 @@ internal sealed class SimulatedLoad(SimulatedHost host)
         _waiting.ToList().ForEach(Continue);
     }
 
-    /// <summary>Stops a mailbox if its next item cannot run now.</summary>
-    /// <param name="hasWaited">True if this item has waited before.</param>
+    /// <summary>Suspends a mailbox if its next item cannot run yet.</summary>
+    /// <param name="hasWaited">Whether the item has already been delayed.</param>
     public bool TryDelay(SimulatedMailbox mailbox, bool hasWaited)
     {
         TimeSpan delay = mailbox.Kind switch

@@ -55,7 +55,7 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
         }
 
         _hasWaited = false;
-        // The item stays in the queue while it runs. So if it posts more items, this mailbox is not marked as ready twice.
+        // Keep the item queued while it runs, so that posting more work doesn't mark the mailbox ready twice.
         (SendOrPostCallback work, object? state) = _queue.Peek();
         SynchronizationContext? before = Current;
         SetSynchronizationContext(this);
@@ -77,7 +77,7 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
         }
     }
 
-    /// <summary>Stops the mailbox until <see cref="EndDelay"/>.</summary>
+    /// <summary>Suspends the mailbox until <see cref="EndDelay"/> is called.</summary>
     public void Delay() => _isDelayed = true;
 
     public void EndDelay()
@@ -100,7 +100,7 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
     }
 }
 
-/// <summary>The threads that a mailbox would use in a real process.</summary>
+/// <summary>The kind of thread a mailbox would run on in a real process.</summary>
 internal enum MailboxKind
 {
     ThreadPool,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>The clock of one simulated host.</summary>
+/// <summary>A simulated host's clock.</summary>
 internal sealed class SimulatedTimeProvider(SimulatedHost host, bool isVital, bool countsSkips = true) : TimeProvider
 {
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
@@ -20,7 +20,7 @@ internal sealed class SimulatedTimeProvider(SimulatedHost host, bool isVital, bo
     }
 }
 
-/// <summary>A timer of one simulated host. It ends when the host crashes.</summary>
+/// <summary>A timer on a simulated host. It stops firing when the host crashes.</summary>
 internal sealed class SimulatedTimer(SimulatedHost host, bool isVital, TimerCallback callback, object? state) : ITimer
 {
     private DateTimeOffset? _due;
@@ -32,7 +32,7 @@ internal sealed class SimulatedTimer(SimulatedHost host, bool isVital, TimerCall
 
     public SimulatedMailbox Context => isVital ? host.VitalTimerContext : host.TimerContext;
 
-    // A changed timer leaves its old entry in the queue of the loop. Only the entry with the current due time is valid.
+    // Rescheduling leaves a stale entry in the loop's queue. Only the entry that matches the current due time is valid.
     public bool IsDue(DateTimeOffset entry) => !host.Crashed && _due == entry;
 
     public void Fire()

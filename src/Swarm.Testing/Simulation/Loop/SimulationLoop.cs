@@ -7,9 +7,9 @@ using Swarm.Core.Internal;
 namespace Swarm.Testing;
 
 /// <summary>
-/// Runs a complete distributed system in one thread with simulated time. It runs all mailboxes and timers of all simulated hosts. Only the
-/// seed decides their order. When nothing is ready to run, the time advances to the next timer. Not thread-safe: use one thread for
-/// everything, including the preparation.
+/// Runs a distributed system on a single thread in simulated time. The mailboxes and timers of all hosts run in an order determined solely
+/// by the seed, and time jumps to the next timer whenever nothing is ready. This type is not thread-safe: use the same thread throughout,
+/// including for setup.
 /// </summary>
 public sealed class SimulationLoop
 {
@@ -22,9 +22,9 @@ public sealed class SimulationLoop
     private long _timerOrder;
     private int _hosts;
 
-    /// <summary>Creates a simulation without hosts.</summary>
-    /// <param name="seed">Decides all random choices.</param>
-    /// <param name="start">The time at the start. Null: 2026-01-01T00:00Z.</param>
+    /// <summary>Creates an empty simulation.</summary>
+    /// <param name="seed">The seed for all random choices.</param>
+    /// <param name="start">The initial time. The default is 2026-01-01T00:00Z.</param>
     public SimulationLoop(ulong seed, DateTimeOffset? start = null)
     {
         Seed = seed;
@@ -38,38 +38,38 @@ public sealed class SimulationLoop
     /// <summary>Gets the seed of this simulation.</summary>
     public ulong Seed { get; }
 
-    /// <summary>Gets the current simulated time. The clock of a host can have an offset.</summary>
+    /// <summary>Gets the current simulated time. Individual host clocks may be offset from it.</summary>
     public DateTimeOffset Now { get; private set; }
 
-    /// <summary>Gets the number of steps until now: mailbox items and timers.</summary>
+    /// <summary>Gets the number of steps (mailbox items and timers) run so far.</summary>
     public long Steps { get; private set; }
 
-    /// <summary>Gets the history of the simulation, as a hash.</summary>
+    /// <summary>Gets the trace that hashes the simulation's history.</summary>
     public SimulationTrace Trace { get; }
 
-    /// <summary>Gets the sum of all times that <see cref="Skip"/> has left out.</summary>
+    /// <summary>Gets the total time skipped by <see cref="Skip"/>.</summary>
     internal TimeSpan Skipped { get; private set; }
 
     /// <summary>Gets the number of timers that have fired.</summary>
     internal long FiredTimers { get; private set; }
 
-    /// <summary>Gets the number of timers that are set.</summary>
+    /// <summary>Gets the number of pending timers.</summary>
     internal int PendingTimers => _timers.UnorderedItems.Count(static t => t.Element.IsDue(t.Priority.Due));
 
     /// <summary>Adds a host: a set of mailboxes and timers that crash together.</summary>
     /// <param name="name">The name of the host, for traces.</param>
-    /// <param name="clockOffset">The difference between the clock of the host and <see cref="Now"/>. Zero by default.</param>
+    /// <param name="clockOffset">The offset of the host's clock from <see cref="Now"/>. The default is zero.</param>
     /// <returns>The running host.</returns>
     public SimulatedHost AddHost(string name, TimeSpan clockOffset = default) => new(this, name, _hosts++, clockOffset);
 
-    /// <summary>Creates a separate random generator. The order of these calls decides which generator each caller gets.</summary>
+    /// <summary>Creates an independent random number generator. Its sequence depends on the order of calls to this method.</summary>
     /// <returns>A new generator.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public SeededRandom ForkRandom() => _forks.Fork();
 
-    /// <summary>Runs one item of a ready mailbox. If no mailbox is ready, runs the next timer.</summary>
-    /// <returns>False if no mailbox is ready and no timer is set. Then nothing can happen any more.</returns>
+    /// <summary>Runs one item from a ready mailbox, or fires the next timer if no mailbox is ready.</summary>
+    /// <returns>False if there are no ready mailboxes or pending timers left.</returns>
     public bool Step()
     {
         if (_ready.Count == 0 && !FireNextTimer())
@@ -95,7 +95,7 @@ public sealed class SimulationLoop
     }
 
     /// <summary>Runs until a condition is true.</summary>
-    /// <param name="condition">The condition. It is checked after every step.</param>
+    /// <param name="condition">The condition to check after every step.</param>
     /// <param name="limit">The maximum simulated time.</param>
     /// <returns>True if the condition is true; false if the limit was reached first.</returns>
     public bool RunUntil(Func<bool> condition, TimeSpan limit)
@@ -116,16 +116,16 @@ public sealed class SimulationLoop
         return true;
     }
 
-    /// <summary>Runs for an amount of simulated time.</summary>
-    /// <param name="time">The amount of time.</param>
+    /// <summary>Runs the simulation for the given duration.</summary>
+    /// <param name="time">The duration, in simulated time.</param>
     public void RunFor(TimeSpan time) => RunUntil(static () => false, time);
 
-    /// <summary>Runs asynchronous work on a host, and advances the simulation until the work has ended.</summary>
+    /// <summary>Starts asynchronous work on a mailbox and runs the simulation until it completes.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="mailbox">The mailbox that runs the work.</param>
     /// <param name="limit">The maximum simulated time.</param>
     /// <returns>The result.</returns>
-    /// <exception cref="TimeoutException">The work did not end within the limit.</exception>
+    /// <exception cref="TimeoutException">The work did not complete within the limit.</exception>
     public T Run<T>(Mailbox mailbox, Func<Task<T>> work, TimeSpan limit)
     {
         ArgumentNullException.ThrowIfNull(mailbox);
@@ -138,10 +138,10 @@ public sealed class SimulationLoop
         return task.GetAwaiter().GetResult();
     }
 
-    /// <summary>Runs asynchronous work on a host, and advances the simulation until the work has ended.</summary>
+    /// <summary>Starts asynchronous work on a mailbox and runs the simulation until it completes.</summary>
     /// <param name="mailbox">The mailbox that runs the work.</param>
     /// <param name="limit">The maximum simulated time.</param>
-    /// <exception cref="TimeoutException">The work did not end within the limit.</exception>
+    /// <exception cref="TimeoutException">The work did not complete within the limit.</exception>
     public void Run(Mailbox mailbox, Func<Task> work, TimeSpan limit) =>
         Run(
             mailbox,
@@ -154,14 +154,13 @@ public sealed class SimulationLoop
         );
 
     /// <summary>
-    /// Advances the time without running anything. Afterwards, each late timer fires once. The late timers keep their order, and fire
-    /// before all timers that are set later.
+    /// Jumps ahead in time without running anything. Overdue timers then fire once each, in order, before any timers set later.
     /// </summary>
     /// <param name="end">The new time.</param>
-    /// <param name="longDelay">A timer with at least this delay is never late: the time advances only until it is due.</param>
+    /// <param name="longDelay">The jump stops early rather than pass the due time of a timer with at least this delay.</param>
     internal void Skip(DateTimeOffset end, TimeSpan longDelay)
     {
-        // The long timer of a crashed host would keep all objects of this host in memory.
+        // Purge dead timers, because a long one would keep a crashed host's objects in memory.
         var timers = _timers.UnorderedItems.Where(static t => t.Element.IsDue(t.Priority.Due)).ToList();
         _timers.Clear();
         _timers.EnqueueRange(timers);

@@ -6,28 +6,27 @@ using System.Text;
 namespace Swarm.Testing;
 
 /// <summary>
-/// The history of a simulation as a 64-bit hash. Two runs with the same steps have the same hash. If the hashes differ, compare the
-/// <see cref="Lines"/> to find the first difference. Not thread-safe.
+/// Records a simulation's history as a 64-bit hash, which is equal for identical runs. If two hashes differ, compare <see cref="Lines"/> to
+/// find where the runs diverge. This type is not thread-safe.
 /// </summary>
 public sealed class SimulationTrace
 {
     private readonly XxHash64 _hash = new();
     private List<string>? _lines;
 
-    /// <summary>Gets the hash of all steps and notes until now.</summary>
+    /// <summary>Gets the hash of all steps and notes so far.</summary>
     public ulong Hash => _hash.GetCurrentHashAsUInt64();
 
-    /// <summary>Gets the notes since <see cref="KeepLines"/> was called. Otherwise empty.</summary>
+    /// <summary>Gets the recorded notes. The list is empty unless <see cref="KeepLines"/> has been called.</summary>
     public IReadOnlyList<string> Lines => _lines ?? [];
 
     /// <summary>
-    /// Keeps the notes from now on, to find the first difference between two runs. Their number has no limit, so use this only for short
-    /// runs.
+    /// Starts retaining notes so that two runs can be compared. Memory use is unbounded, so use this only for short runs.
     /// </summary>
     public void KeepLines() => _lines ??= [];
 
     /// <summary>Adds a note to the history.</summary>
-    /// <param name="line">A text that is the same in every run with this seed.</param>
+    /// <param name="line">The note, which must be deterministic for a given seed.</param>
     public void Note(string line)
     {
         _hash.Append(Encoding.UTF8.GetBytes(line));

@@ -4,10 +4,10 @@ using Swarm.Rpc;
 
 namespace Swarm.Testing;
 
-/// <summary>The plugin of one node. Calls reach the storage system without a network.</summary>
+/// <summary>A node's volume plugin, which calls the simulated storage system directly rather than over the network.</summary>
 /// <param name="storage">The storage system.</param>
-/// <param name="node">The id of the node in the storage system.</param>
-/// <param name="zone">The zone of the node, or empty.</param>
+/// <param name="node">The node's ID in the storage system.</param>
+/// <param name="zone">The node's zone, or an empty string for none.</param>
 internal sealed class SimulatedPlugins(SimulatedStorage storage, string node, string zone) : CallInvoker, IVolumePlugins
 {
     private const string OnlyUnary = "Storage plugins have only calls with one request and one response.";

@@ -11,8 +11,8 @@ using ServiceType = Swarm.Api.Csi.PluginCapability.Types.Service.Types.Type;
 namespace Swarm.Testing;
 
 /// <summary>
-/// A simulated storage system, with a plugin (CSI) on each node. It has no files. It checks that the cluster makes the calls in a valid order:
-/// otherwise a real system could damage data. Not thread-safe.
+/// A simulated storage system with a CSI plugin on each node. It stores no files, but detects out-of-order calls that could corrupt data on
+/// a real system. This type is not thread-safe.
 /// </summary>
 public sealed class SimulatedStorage
 {
@@ -24,26 +24,26 @@ public sealed class SimulatedStorage
     private readonly List<string> _violations = [];
     private readonly HashSet<string> _lost = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the calls that change something, in order, for example <c>attach data node-1</c>.</summary>
+    /// <summary>Gets the mutating calls received, in order, such as <c>attach data node-1</c>.</summary>
     public IReadOnlyList<string> Calls => _calls;
 
-    /// <summary>Gets the calls that a real storage system could not execute without damage. Must stay empty.</summary>
+    /// <summary>Gets the calls that would have been unsafe on a real storage system. This list should always be empty.</summary>
     public IReadOnlyList<string> Violations => _violations;
 
     /// <summary>Gets the names of all volumes.</summary>
     public IReadOnlyCollection<string> Volumes => _volumes.Keys;
 
     /// <summary>
-    /// Gets or sets a function that returns the error of a call, or null for success. It receives the same text as <see cref="Calls"/>.
-    /// Default: all calls succeed.
+    /// Gets or sets a fault injection callback. It receives a call in the format of <see cref="Calls"/> and returns an error code, or null
+    /// for success. By default, all calls succeed.
     /// </summary>
     public Func<string, StatusCode?> Fail { get; set; } = static _ => null;
 
-    /// <summary>Creates the plugin of a node.</summary>
-    /// <param name="node">The id of the node in the storage system.</param>
-    /// <param name="zone">The zone of the node. Default: empty, which means no zones.</param>
-    /// <returns>The plugins of the node.</returns>
-    /// <remarks>Only for other Swarm packages.</remarks>
+    /// <summary>Creates the volume plugins for a node.</summary>
+    /// <param name="node">The node's ID in the storage system.</param>
+    /// <param name="zone">The node's zone. The default is empty, meaning no zone.</param>
+    /// <returns>The node's plugins.</returns>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IVolumePlugins CreatePlugins(string node, string zone = "")
     {
@@ -51,8 +51,8 @@ public sealed class SimulatedStorage
         return new SimulatedPlugins(this, node, zone);
     }
 
-    /// <summary>Reports that a node was destroyed. Then volumes can be detached from it without the node.</summary>
-    /// <param name="node">The id of the node in the storage system.</param>
+    /// <summary>Marks a node as destroyed, so that its volumes can be detached without its cooperation.</summary>
+    /// <param name="node">The node's ID in the storage system.</param>
     public void Destroy(string node)
     {
         _lost.Add(node);
@@ -63,9 +63,9 @@ public sealed class SimulatedStorage
         }
     }
 
-    /// <summary>Gets the nodes on which a volume is available at a path.</summary>
+    /// <summary>Gets the nodes on which a volume is published (mounted).</summary>
     /// <param name="name">The name of the volume.</param>
-    /// <returns>The ids of the nodes in the storage system, ordered.</returns>
+    /// <returns>The nodes' IDs in the storage system, sorted.</returns>
     public IReadOnlyList<string> NodesOf(string name) =>
         _volumes.TryGetValue(name, out SimulatedVolume? volume) ? [.. volume.Published] : [];
 
@@ -222,15 +222,15 @@ public sealed class SimulatedStorage
         _volumes.GetValueOrDefault(id) ?? throw new RpcException(new Status(StatusCode.NotFound, $"volume {id} does not exist"));
 }
 
-/// <summary>A volume of a <see cref="SimulatedStorage"/>, with the nodes in each state.</summary>
+/// <summary>Tracks where a <see cref="SimulatedStorage"/> volume is attached, staged and published.</summary>
 internal sealed class SimulatedVolume
 {
     /// <summary>The nodes to which the volume is attached.</summary>
     public SortedSet<string> Attached { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The nodes that have prepared the volume.</summary>
+    /// <summary>The nodes on which the volume is staged.</summary>
     public SortedSet<string> Staged { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The nodes on which the volume is available at a path.</summary>
+    /// <summary>The nodes on which the volume is published (mounted).</summary>
     public SortedSet<string> Published { get; } = new(StringComparer.Ordinal);
 }

@@ -2,12 +2,12 @@
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Messages for all members. Each message is sent several times to random members, which pass it on. So it reaches all members with high
-/// probability (Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group Membership Protocol", 2002, §4.1). New
-/// messages are sent first. Not thread-safe.
+/// Queues messages for dissemination to all members, newest first. Each is sent several times to random members, which relay it, so that it
+/// reaches everyone with high probability (Das, Gupta, Motivala, "SWIM: Scalable Weakly-consistent Infection-style Process Group Membership
+/// Protocol", 2002, §4.1). Not thread-safe.
 /// </summary>
-/// <param name="maxMessages">The maximum number of messages. The message that was sent most often is dropped.</param>
-/// <param name="maxBytes">The maximum size of a message. Larger messages do not fit into a packet, and are not added.</param>
+/// <param name="maxMessages">The queue capacity. When it is reached, the most-transmitted message is dropped.</param>
+/// <param name="maxBytes">The largest message size that fits in a packet. Larger messages are dropped.</param>
 internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
 {
     private const int SendFactor = 4;
@@ -18,7 +18,7 @@ internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
 
     public int Count => _order.Count;
 
-    /// <summary>Adds a message. It replaces the earlier message with the same name, because that one is obsolete.</summary>
+    /// <summary>Adds a message, superseding any queued message with the same name.</summary>
     public void Add(string name, ReadOnlyMemory<byte> message)
     {
         if (_byName.Remove(name, out Item? old))
@@ -44,8 +44,8 @@ internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
 
     /// <summary>Takes messages that fit into a packet.</summary>
     /// <param name="messages">Receives the messages.</param>
-    /// <param name="space">The free bytes in the packet. Reduced by the size of the messages.</param>
-    /// <param name="overhead">The additional bytes for each message.</param>
+    /// <param name="space">The bytes remaining in the packet, decremented as messages are taken.</param>
+    /// <param name="overhead">The per-message overhead, in bytes.</param>
     /// <param name="members">The number of members.</param>
     public void Take(List<ReadOnlyMemory<byte>> messages, ref int space, int overhead, int members)
     {
@@ -88,7 +88,7 @@ internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
         _order.Clear();
     }
 
-    /// <summary>Returns the decimal logarithm of a number of members, rounded up, at least 1.</summary>
+    /// <summary>Returns the number of decimal digits in a member count, as an approximation of log10.</summary>
     internal static int CountDigits(int members)
     {
         int digits = 1;

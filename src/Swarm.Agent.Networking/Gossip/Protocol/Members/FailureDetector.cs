@@ -3,22 +3,20 @@ using System.Net;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>
-/// Checks in turn whether the other members respond, and helps them with their checks (SWIM §3.1). Not thread-safe.
-/// </summary>
-/// <param name="context">The shared objects.</param>
+/// <summary>Probes peers in round-robin order and performs indirect probes on their behalf (SWIM §3.1). Not thread-safe.</summary>
+/// <param name="context">The shared gossip state.</param>
 /// <param name="connect">Probes a member over TCP. The response goes to <see cref="OnAck"/>.</param>
 internal sealed class FailureDetector(GossipContext context, MemberList members, Action<Member, ReadOnlyMemory<byte>> connect)
 {
-    /// <summary>The number of members that help with a probe.</summary>
+    /// <summary>The number of members asked to probe indirectly.</summary>
     private const int Helpers = 3;
 
-    /// <summary>The maximum number of doubted members in one turn.</summary>
+    /// <summary>The maximum number of possibly failed members to probe per round.</summary>
     private const int MaxDoubted = 16;
 
     private const int MaxRequests = 256;
 
-    /// <summary>A member that does not respond is probed once in this number of turns.</summary>
+    /// <summary>The number of rounds between probes of unreachable members.</summary>
     private const int TurnsBetweenLost = 10;
 
     private readonly SortedDictionary<uint, Probe> _probes = [];
@@ -50,7 +48,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
 
     public void Start() => _nextTurn = context.Now + context.Random.Vary(context.Options.ProbeInterval);
 
-    /// <summary>Runs everything that is due.</summary>
+    /// <summary>Runs any scheduled work that is due.</summary>
     public void OnTimer()
     {
         foreach ((uint sequence, Probe probe) in _probes.ToList())
@@ -63,7 +61,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
                     members.OnProbeFailed(probe.Member);
                 }
 
-                // Otherwise this process was suspended, and the response may still wait in the socket.
+                // Otherwise this process was suspended, and the response may still be in the socket buffer.
             }
             else if (context.Now >= probe.AskAt && !probe.HasHelpers)
             {
@@ -100,7 +98,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
         }
     }
 
-    /// <summary>Processes a message that a member has sent. If the member was lost, it is probed immediately.</summary>
+    /// <summary>Immediately probes an unreachable member that has just contacted us.</summary>
     public void OnContact(string name)
     {
         if (members.Find(name) is { LostAt: not null, State: not MemberState.Left } member)
@@ -109,15 +107,16 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
         }
     }
 
-    /// <summary>Processes a probe of this member.</summary>
-    /// <returns>The response. Null if the probe is for another member: this one has the same address as an earlier member.</returns>
+    /// <summary>Handles an incoming ping.</summary>
+    /// <returns>The ack, or null if the ping was meant for a previous member at this address.</returns>
     public byte[]? OnPing(MessageBody body) =>
         body.GetText("Node") is { Length: > 0 } name && name != members.Self.Name
             ? null
             : GossipWriter.Create(MessageKind.Ack, ("SeqNo", body.GetNumber("SeqNo")), ("Payload", null));
 
-    /// <summary>Probes a member for another member. Only known members are probed, so that nobody can use this member to send packets to any
-    /// address.</summary>
+    /// <summary>
+    /// Probes a member on behalf of a peer. Only known members are probed, so this cannot be abused to send packets to arbitrary addresses.
+    /// </summary>
     public void OnIndirectPing(MessageBody body, IPEndPoint from)
     {
         if (
@@ -139,7 +138,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
         context.Send(target.Record.Address, CreatePing(sequence, target));
     }
 
-    /// <summary>Gets the address to which a response must go. Null if the message does not contain it.</summary>
+    /// <summary>Gets the reply address, or null if the message has none.</summary>
     public static IPEndPoint? GetSource(MessageBody body) =>
         body.GetNumber("SourcePort") > 0 ? body.GetAddress("SourceAddr", "SourcePort") : null;
 
@@ -176,7 +175,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
             Start(next);
         }
 
-        // After a partition, both sides find each other again.
+        // Occasionally probe an unreachable member so that partitions heal.
         if (
             ++_turns % TurnsBetweenLost == 0
             && context.Random.Choose(members.All.Where(static m => m.LostAt is not null && m.State != MemberState.Left), 1) is [var lost]
@@ -213,7 +212,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
         _probes[sequence] = new Probe(member, context.Now + context.Options.ProbeTimeout, context.Now + context.Options.ProbeInterval);
         byte[] ping = CreatePing(sequence, member);
 
-        // A member that the group suspects learns it at once, so that it can correct it.
+        // Piggyback the suspicion on the ping so that the member can refute it immediately.
         context.Send(
             member.Record.Address,
             member.State == MemberState.Alive
@@ -255,7 +254,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
 
         public DateTimeOffset EndsAt => endsAt;
 
-        /// <summary>Whether others help with the probe.</summary>
+        /// <summary>Whether indirect probes have been requested.</summary>
         public bool HasHelpers { get; set; }
     }
 

@@ -3,7 +3,7 @@ using System.Net;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The objects that all parts of a <see cref="GossipMachine"/> share. Not thread-safe.</summary>
+/// <summary>State shared by the components of a <see cref="GossipMachine"/>. Not thread-safe.</summary>
 internal sealed class GossipContext(GossipOptions options, ulong seed)
 {
     private readonly HashSet<string> _changedNetworks = new(StringComparer.Ordinal);
@@ -13,10 +13,10 @@ internal sealed class GossipContext(GossipOptions options, ulong seed)
 
     public GossipRandom Random { get; } = new(seed);
 
-    /// <summary>The time of the current input.</summary>
+    /// <summary>The timestamp of the input being processed.</summary>
     public DateTimeOffset Now { get; set; }
 
-    /// <summary>Whether the name of this member is in use. Then the machine has stopped.</summary>
+    /// <summary>Whether the state machine has stopped because its name is no longer usable.</summary>
     public bool HasStopped { get; private set; }
 
     public long Suspicions { get; set; }
@@ -27,7 +27,7 @@ internal sealed class GossipContext(GossipOptions options, ulong seed)
 
     public void Add(GossipOutput output)
     {
-        // One message can change a network many times.
+        // Deduplicate notifications, since one message can change a network many times.
         if (!HasStopped && (output is not GossipOutput.NetworkChanged changed || _changedNetworks.Add(changed.NetworkId)))
         {
             _outputs.Add(output);
@@ -49,7 +49,9 @@ internal sealed class GossipContext(GossipOptions options, ulong seed)
     }
 }
 
-/// <summary>A random generator with a seed: splitmix64 (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014).</summary>
+/// <summary>
+/// A seeded splitmix64 random number generator (Steele, Lea, Flood, "Fast splittable pseudorandom number generators", 2014).
+/// </summary>
 internal sealed class GossipRandom(ulong seed)
 {
     private ulong _state = seed;
@@ -63,10 +65,10 @@ internal sealed class GossipRandom(ulong seed)
         return (int)((z ^ (z >> 31)) % (ulong)bound);
     }
 
-    /// <summary>Returns a duration from 75 % to 125 %, so that members do not work at the same time.</summary>
+    /// <summary>Adds ±25% jitter to a duration so that members don't act in lockstep.</summary>
     public TimeSpan Vary(TimeSpan duration) => duration * ((750 + Next(501)) / 1000.0);
 
-    /// <summary>Returns some items in random order.</summary>
+    /// <summary>Returns a random sample of the items, in random order.</summary>
     public List<T> Choose<T>(IEnumerable<T> items, int max)
     {
         List<T> all = [.. items];

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Agent.Networking;
 
-/// <summary>Another member, with the opinion of the group and this member's own experience. Not thread-safe.</summary>
+/// <summary>Tracks a peer's gossiped state and local probe results. Not thread-safe.</summary>
 internal sealed class Member(MemberAnnouncement record)
 {
-    /// <summary>Gets or sets what the group says about the member.</summary>
+    /// <summary>Gets or sets the member's state as reported through gossip.</summary>
     public MemberAnnouncement Record { get; set; } = record;
 
     public string Name => Record.Name;
@@ -17,27 +17,27 @@ internal sealed class Member(MemberAnnouncement record)
     /// <summary>The time of the first failed probe since the last response.</summary>
     public DateTimeOffset FailingSince { get; set; }
 
-    /// <summary>Whether the member must be probed soon, because somebody doubts that it works.</summary>
+    /// <summary>Whether the member may have failed and should be probed soon.</summary>
     public bool IsDoubted { get; set; }
 
-    /// <summary>The time at which this member stopped to count on the other one. Null while it is reachable.</summary>
+    /// <summary>The time at which the member was marked unreachable, or null while it is reachable.</summary>
     public DateTimeOffset? LostAt { get; set; }
 
-    /// <summary>Whether the entries of the member are visible. This depends only on our own probes, and on whether it has left.</summary>
+    /// <summary>Whether the member's entries are visible. This depends only on local probes and on whether it has left.</summary>
     public bool IsReachable => LostAt is null && State != MemberState.Left;
 }
 
-/// <summary>The state of a member in the opinion of the group. The numbers are part of the protocol.</summary>
+/// <summary>A member's state as reported through gossip. The numeric values are part of the wire protocol.</summary>
 internal enum MemberState
 {
     Alive = 0,
 
-    /// <summary>Another member did not reach it.</summary>
+    /// <summary>A peer failed to reach the member.</summary>
     Suspect = 1,
 
-    /// <summary>Another member declared it dead. It can disagree with a higher incarnation.</summary>
+    /// <summary>A peer declared the member dead. It can refute this with a higher incarnation.</summary>
     Dead = 2,
 
-    /// <summary>It said that it leaves.</summary>
+    /// <summary>The member announced that it is leaving.</summary>
     Left = 3,
 }

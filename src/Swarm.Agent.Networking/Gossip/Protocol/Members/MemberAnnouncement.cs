@@ -4,10 +4,10 @@ using System.Net;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>A member as messages describe it. Immutable.</summary>
-/// <param name="Incarnation">The number that a member increases to correct what others say about it.</param>
-/// <param name="Versions">The versions of the protocol.</param>
-/// <param name="Meta">Data that this protocol does not use. Docker Engines have none.</param>
+/// <summary>An immutable description of a member, as sent on the wire.</summary>
+/// <param name="Incarnation">A counter that the member increments to refute claims about it.</param>
+/// <param name="Versions">The protocol versions.</param>
+/// <param name="Meta">Opaque metadata, which Docker leaves empty.</param>
 internal sealed record MemberAnnouncement(
     string Name,
     IPEndPoint Address,
@@ -20,21 +20,21 @@ internal sealed record MemberAnnouncement(
     private const int MaxMeta = 512;
 
     /// <summary>
-    /// The versions that this member reports: it understands versions 1 to 5 and uses version 2, like Docker Engines. The other numbers belong to
-    /// the data of the engines.
+    /// The advertised protocol versions. Like Docker, we support 1 through 5 and speak 2. The last three bytes are versions of Docker's
+    /// application data.
     /// </summary>
     public static ReadOnlyMemory<byte> OwnVersions { get; } = new byte[] { 1, 5, 2, 0, 0, 0 };
 
-    /// <summary>Reads the content of a message of the kind <see cref="MessageKind.Alive"/>.</summary>
-    /// <returns>The member. Null if its address or its versions are impossible.</returns>
+    /// <summary>Reads the body of an <see cref="MessageKind.Alive"/> message.</summary>
+    /// <returns>The member, or null if its address or versions are invalid.</returns>
     public static MemberAnnouncement? ReadAlive(MessageBody body) => Read(body, body.GetText("Node"), MemberState.Alive);
 
-    /// <summary>Reads a member of a list.</summary>
-    /// <returns>The member. Null if its values are impossible.</returns>
+    /// <summary>Reads an entry from a member list.</summary>
+    /// <returns>The member, or null if the entry is invalid.</returns>
     public static MemberAnnouncement? ReadListed(MessageBody body) =>
         body.GetNumber("State") is <= (uint)MemberState.Left and var state ? Read(body, body.GetText("Name"), (MemberState)state) : null;
 
-    /// <summary>Creates a message of the kind <see cref="MessageKind.Alive"/>.</summary>
+    /// <summary>Creates an <see cref="MessageKind.Alive"/> message.</summary>
     public byte[] ToAlive() =>
         GossipWriter.Create(
             MessageKind.Alive,
@@ -46,7 +46,7 @@ internal sealed record MemberAnnouncement(
             ("Vsn", Versions)
         );
 
-    /// <summary>Writes the member as a part of a list.</summary>
+    /// <summary>Writes this member as a member list entry.</summary>
     public void WriteListed(IBufferWriter<byte> output) =>
         GossipWriter.Write(
             output,
@@ -61,11 +61,11 @@ internal sealed record MemberAnnouncement(
 
     private static MemberAnnouncement? Read(MessageBody body, string name, MemberState state)
     {
-        // The records outlive the received message, so they must not refer to it.
+        // Copy the bytes, because the record outlives the received message.
         byte[] versions = body.GetBytes("Vsn").ToArray();
         byte[] meta = body.GetBytes("Meta").ToArray();
 
-        // This member passes records on. With other versions, Docker Engines reject the complete list, or even stop with an error.
+        // We relay these records, and invalid versions would make Docker reject the whole list or even crash.
         bool hasVersions = versions is [> 0, _, _, _, _, _] && versions[0] <= versions[2] && versions[2] <= versions[1];
         return
             name.Length > 0

@@ -2,14 +2,13 @@
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The members of the group. It follows the rules of SWIM with these exceptions, because a wrong statement could disconnect all members from a
-/// healthy one: this member suspects others only after several failed probes, and only if others respond in the same time and it reaches at
-/// least half of the group. It never declares another member dead to others. It does not pass on such statements, and does not believe them
-/// before its own probes fail. Not thread-safe.
+/// Tracks group membership. It is more conservative than SWIM, because one false report could cut off a healthy member. A peer is suspected
+/// only after several failed probes, and only if other peers responded meanwhile and at least half the group is reachable. Reports that a
+/// peer is dead are never originated or relayed, and are trusted only once local probes fail. Not thread-safe.
 /// </summary>
 internal sealed class MemberList
 {
-    /// <summary>A statement with a much higher incarnation is wrong: a member increases it by one for each correction.</summary>
+    /// <summary>Larger incarnation jumps are rejected as invalid, since each refutation adds only one.</summary>
     private const uint MaxIncarnationStep = 1_000_000;
 
     private const int MaxNews = 10_000;
@@ -33,21 +32,21 @@ internal sealed class MemberList
         News = new BroadcastQueue(MaxNews, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
     }
 
-    /// <summary>Called when a member becomes reachable: it is new, or it responds again.</summary>
+    /// <summary>Called when a member joins or becomes reachable again.</summary>
     public Action<Member> Joined { get; set; } = static _ => { };
 
     /// <summary>Called when a member is no longer reachable.</summary>
     public Action<Member> Lost { get; set; } = static _ => { };
 
-    /// <summary>Called when others declared this member dead, so that they removed its networks and entries.</summary>
+    /// <summary>Called when peers have declared this member dead and removed its networks and entries.</summary>
     public Action DeclaredDead { get; set; } = static () => { };
 
-    /// <summary>News about members, networks and other members' events.</summary>
+    /// <summary>Pending broadcasts about group and network membership, including relayed events.</summary>
     public BroadcastQueue News { get; }
 
     public MemberAnnouncement Self { get; private set; }
 
-    /// <summary>All other members, ordered by name, including members that left or do not respond.</summary>
+    /// <summary>All other members, including departed and unresponsive ones, ordered by name.</summary>
     public IReadOnlyCollection<Member> All => _members.Values;
 
     public IEnumerable<Member> Reachable => _members.Values.Where(static m => m.IsReachable);
@@ -60,7 +59,7 @@ internal sealed class MemberList
     /// <summary>Returns whether a name belongs to this member, or to a member that is reachable.</summary>
     public bool IsReachable(string name) => name == Self.Name || Find(name) is { IsReachable: true };
 
-    /// <summary>Processes the statement that a member is alive.</summary>
+    /// <summary>Handles a report that a member is alive.</summary>
     public void OnAlive(MemberAnnouncement record)
     {
         if (record.Name == Self.Name)
@@ -83,7 +82,7 @@ internal sealed class MemberList
             return;
         }
 
-        // A member has the same address as long as it lives. If it does not respond at the known address, that one may be wrong.
+        // A live member never changes address, so accept a new one only if the known address is unreachable.
         bool isMoved = !member.Record.Address.Equals(record.Address);
         bool isNewer =
             record.Incarnation > member.Record.Incarnation
@@ -105,9 +104,9 @@ internal sealed class MemberList
         }
     }
 
-    /// <summary>Processes the statement that a member does not respond, is dead or leaves.</summary>
-    /// <param name="accusation">The statement.</param>
-    /// <param name="state">The state that the statement claims.</param>
+    /// <summary>Handles a report that a member is suspect, dead or leaving.</summary>
+    /// <param name="accusation">The report.</param>
+    /// <param name="state">The reported state.</param>
     public void OnAccused(Accusation accusation, MemberState state)
     {
         if (accusation.Member == Self.Name)
@@ -153,7 +152,7 @@ internal sealed class MemberList
         }
     }
 
-    /// <summary>Processes the complete list of another member.</summary>
+    /// <summary>Merges one entry from a peer's full member list.</summary>
     public void OnListed(MemberAnnouncement record)
     {
         switch (record.State)
@@ -168,15 +167,15 @@ internal sealed class MemberList
                 OnAccused(new Accusation(record.Incarnation, record.Name, ""), record.State);
                 break;
             default:
-                // This may be old. If it is true, the own probes show it soon.
+                // The report may be stale, so verify it with a probe.
                 Doubt(_members.Values.Where(m => m.Name == record.Name && m.IsReachable));
                 break;
         }
     }
 
     /// <summary>
-    /// Processes what a member says about itself in an exchange. If the member was lost, its address may be wrong here. It is still lost until
-    /// it responds.
+    /// Refreshes an unreachable member's record from its own state exchange, in case our address for it is wrong. It stays unreachable
+    /// until it answers a probe.
     /// </summary>
     public void OnContact(MemberAnnouncement record)
     {
@@ -186,7 +185,7 @@ internal sealed class MemberList
         }
     }
 
-    /// <summary>Processes the response of a member. Only the member with this name responds to a probe.</summary>
+    /// <summary>Handles a successful probe. Only the member named in a probe answers it.</summary>
     public void OnResponded(Member member)
     {
         _lastResponse = _context.Now;
@@ -228,10 +227,10 @@ internal sealed class MemberList
         }
     }
 
-    /// <summary>Informs the others that this member is alive.</summary>
+    /// <summary>Announces that this member is alive.</summary>
     public void AnnounceSelf() => Announce(Self);
 
-    /// <summary>Informs the others that this member leaves.</summary>
+    /// <summary>Announces that this member is leaving.</summary>
     public void Leave()
     {
         Self = Self with { State = MemberState.Left };
@@ -239,13 +238,13 @@ internal sealed class MemberList
     }
 
     /// <summary>
-    /// Gets the list for an exchange with another member. It does not contain members that only this member cannot reach: the others must not
-    /// suspect them because of that.
+    /// Gets the member list for a state exchange. Members that only we cannot reach are omitted, so that peers don't suspect them on that
+    /// basis.
     /// </summary>
     public IEnumerable<MemberAnnouncement> ToList() =>
         _members.Values.Where(static m => m.IsReachable || m.State != MemberState.Alive).Select(static m => m.Record).Prepend(Self);
 
-    /// <summary>Removes members that left or did not respond for a long time.</summary>
+    /// <summary>Removes members that have been gone or unresponsive for a long time.</summary>
     /// <returns>The names of the removed members.</returns>
     public IReadOnlyList<string> Forget()
     {
@@ -278,7 +277,7 @@ internal sealed class MemberList
         }
         else if (record.Incarnation > Self.Incarnation && Self.State != MemberState.Left)
         {
-            // The others know this member from an earlier start of the program.
+            // Peers remember a higher incarnation from before this process restarted.
             Refute(record.Incarnation);
         }
     }
@@ -298,7 +297,7 @@ internal sealed class MemberList
 
     private void Announce(MemberAnnouncement record) => News.Add("member " + record.Name, record.ToAlive());
 
-    // Otherwise this member, not the others, probably has a problem.
+    // If we can't reach half the group, the problem is probably on our side.
     private bool ReachesHalf()
     {
         int failing = 0;
@@ -313,10 +312,10 @@ internal sealed class MemberList
     }
 }
 
-/// <summary>The statement that a member does not respond, is dead, or leaves. Immutable.</summary>
-/// <param name="Incarnation">The incarnation that the statement is about. The member can correct it with a higher incarnation.</param>
+/// <summary>An immutable report that a member is suspect, dead or leaving.</summary>
+/// <param name="Incarnation">The incarnation that the report applies to. The member can refute it with a higher one.</param>
 /// <param name="Member">The name of the member.</param>
-/// <param name="From">The name of the member that says it. The member itself if it leaves.</param>
+/// <param name="From">The name of the reporter, which is the member itself when it is leaving.</param>
 internal sealed record Accusation(uint Incarnation, string Member, string From)
 {
     public static Accusation Read(MessageBody body) => new(body.GetNumber("Incarnation"), body.GetText("Node"), body.GetText("From"));

@@ -8,27 +8,27 @@ using Swarm.Agent.Networking.Wire;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The place of a container or balancer in an overlay network. Docker Engines send packets for its address to this host. Immutable.
+/// An immutable record that tells Docker which host receives packets for a container or load balancer on an overlay network.
 /// </summary>
-/// <param name="Address">The address in the network.</param>
-/// <param name="PrefixLength">The prefix length of the network's range.</param>
-/// <param name="Mac">The address of the network interface.</param>
-/// <param name="Host">The address of the host for tunnels.</param>
+/// <param name="Address">The overlay IP address.</param>
+/// <param name="PrefixLength">The subnet's prefix length.</param>
+/// <param name="Mac">The MAC address.</param>
+/// <param name="Host">The host's tunnel endpoint address.</param>
 internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, PhysicalAddress Mac, IPAddress Host)
 {
     /// <summary>The name of the table.</summary>
     public const string Table = "overlay_peer_table";
 
-    /// <summary>Creates the address of the network interface that Docker Engines use for an IPv4 address, if the user sets no other.</summary>
-    /// <returns>For example 02:42:0a:00:01:05 for 10.0.1.5. For an IPv6 address, the last four bytes of the address are used.</returns>
+    /// <summary>Derives the MAC address that Docker assigns to an IPv4 address by default.</summary>
+    /// <returns>The MAC address, such as 02:42:0a:00:01:05 for 10.0.1.5. For IPv6, the last four address bytes are used.</returns>
     public static PhysicalAddress CreateMac(IPAddress address)
     {
         byte[] bytes = address.GetAddressBytes();
         return new PhysicalAddress([2, (byte)(bytes.Length == 4 ? 0x42 : 0x46), .. bytes[^4..]]);
     }
 
-    /// <summary>Reads the value of an entry.</summary>
-    /// <returns>The record. Null if the value is invalid.</returns>
+    /// <summary>Parses a table entry's value.</summary>
+    /// <returns>The record, or null if the value is invalid.</returns>
     public static OverlayPeerRecord? TryParse(ReadOnlyMemory<byte> value)
     {
         try
@@ -52,7 +52,7 @@ internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Ph
         }
     }
 
-    /// <summary>Creates the value of an entry.</summary>
+    /// <summary>Serializes the record as a table entry value.</summary>
     public ReadOnlyMemory<byte> ToValue() =>
         new PeerValue
         {

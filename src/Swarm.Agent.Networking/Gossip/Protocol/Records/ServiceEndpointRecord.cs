@@ -5,40 +5,38 @@ using Swarm.Agent.Networking.Wire;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>A container in an overlay network: its names, its service, and the published ports. Immutable.</summary>
+/// <summary>An immutable record of a container's names, service and published ports on an overlay network.</summary>
 internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
 {
     /// <summary>The name of the table.</summary>
     public const string Table = "endpoint_table";
 
-    // Docker Engines write this text for a missing address.
+    // Docker's placeholder for a missing address.
     private const string NoAddress = "<nil>";
 
-    /// <summary>The id of the service. Default: empty, for a container that a user started.</summary>
+    /// <summary>The service ID, or empty for a user-started container.</summary>
     public string ServiceId { get; init; } = "";
 
-    /// <summary>The name of the service. Default: empty.</summary>
+    /// <summary>The service name, or empty if there is no service.</summary>
     public string ServiceName { get; init; } = "";
 
-    /// <summary>The virtual address of the service. Default: null, if its name leads to the containers.</summary>
+    /// <summary>The service's virtual IP, or null if its name resolves directly to its containers.</summary>
     public IPAddress? VirtualAddress { get; init; }
 
-    /// <summary>
-    /// The ports of the service that all nodes publish. Docker Engines set them only in the network for published ports. Default: none.
-    /// </summary>
+    /// <summary>The service ports published on every node, if any. Docker sets them only on the ingress network.</summary>
     public IReadOnlyList<PortValue> Ports { get; init; } = [];
 
-    /// <summary>More names of the service. Default: none.</summary>
+    /// <summary>Additional names for the service, if any.</summary>
     public IReadOnlyList<string> ServiceAliases { get; init; } = [];
 
-    /// <summary>More names of the container. Default: none.</summary>
+    /// <summary>Additional names for the container, if any.</summary>
     public IReadOnlyList<string> Aliases { get; init; } = [];
 
-    /// <summary>Whether the container gets no new connections, because it will stop. Default: false.</summary>
+    /// <summary>Whether the container is draining and should receive no new connections.</summary>
     public bool IsDisabled { get; init; }
 
-    /// <summary>Reads the value of an entry.</summary>
-    /// <returns>The record. Null if the value is invalid.</returns>
+    /// <summary>Parses a table entry's value.</summary>
+    /// <returns>The record, or null if the value is invalid.</returns>
     public static ServiceEndpointRecord? TryParse(ReadOnlyMemory<byte> value)
     {
         try
@@ -63,7 +61,7 @@ internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
         }
     }
 
-    /// <summary>Creates the value of an entry.</summary>
+    /// <summary>Serializes the record as a table entry value.</summary>
     public ReadOnlyMemory<byte> ToValue() =>
         new EndpointValue
         {

@@ -3,7 +3,7 @@ using Swarm.Agent.Networking.Wire;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The networks of the other members. Not thread-safe.</summary>
+/// <summary>Tracks which networks each peer has joined. Not thread-safe.</summary>
 internal sealed class MemberNetworks(GossipContext context)
 {
     // Member → network → the last event.
@@ -15,7 +15,7 @@ internal sealed class MemberNetworks(GossipContext context)
         && networks.TryGetValue(network, out State state)
         && state.LeftAt is null;
 
-    /// <summary>Processes an event.</summary>
+    /// <summary>Applies a join or leave event and returns whether it was accepted.</summary>
     public bool Apply(string member, string network, ulong time, bool hasLeft)
     {
         if (!_members.TryGetValue(member, out SortedDictionary<string, State>? networks))
@@ -39,10 +39,10 @@ internal sealed class MemberNetworks(GossipContext context)
         return true;
     }
 
-    /// <summary>Removes everything about a member.</summary>
+    /// <summary>Removes all state for a member.</summary>
     public void Remove(string member) => _members.Remove(member);
 
-    /// <summary>Removes events that are so old that no member can send an older one.</summary>
+    /// <summary>Removes leave events once no older event can still be circulating.</summary>
     public void Forget()
     {
         foreach (SortedDictionary<string, State> networks in _members.Values)
@@ -58,7 +58,7 @@ internal sealed class MemberNetworks(GossipContext context)
         }
     }
 
-    /// <summary>Gets all events for the exchange with another member.</summary>
+    /// <summary>Gets all events to send in a state exchange.</summary>
     public IEnumerable<Attachment> ToMessages() =>
         _members.SelectMany(static m =>
             m.Value.Select(n => new Attachment

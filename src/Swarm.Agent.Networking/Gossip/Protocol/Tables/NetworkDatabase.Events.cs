@@ -3,10 +3,10 @@ using Swarm.Agent.Networking.Wire;
 
 namespace Swarm.Agent.Networking;
 
-// Processes the events of other members.
+// Handles events from peers.
 internal sealed partial class NetworkDatabase
 {
-    /// <summary>Processes the event that a member leaves, or is back.</summary>
+    /// <summary>Handles a member leaving or rejoining the group.</summary>
     public void OnMemberEvent(MemberEvent message, ReadOnlySpan<byte> data)
     {
         if (
@@ -26,9 +26,9 @@ internal sealed partial class NetworkDatabase
         }
     }
 
-    /// <summary>Processes the event that a member joined or left a network.</summary>
+    /// <summary>Handles a member joining or leaving a network.</summary>
     /// <param name="message">The event.</param>
-    /// <param name="data">The received message. Empty if it must not be passed on.</param>
+    /// <param name="data">The raw message to relay, or empty if it should not be relayed.</param>
     public void OnAttachment(Attachment message, ReadOnlySpan<byte> data)
     {
         if (message.Time is 0 or > MaxTime || message.Network.Length == 0)
@@ -65,8 +65,8 @@ internal sealed partial class NetworkDatabase
     }
 
     /// <summary>Processes a new, changed or deleted entry.</summary>
-    /// <param name="data">The received message, which is passed on if the event is new.</param>
-    /// <param name="isSync">Whether the event is a part of a complete comparison, and not news.</param>
+    /// <param name="data">The raw message, which is relayed if the event is new.</param>
+    /// <param name="isSync">Whether the event arrived in a full sync rather than through gossip.</param>
     public void OnEntry(EntryEvent message, ReadOnlySpan<byte> data, bool isSync)
     {
         if (!_networks.TryGetValue(message.Network, out NetworkTables? tables) || !IsPossible(message))
@@ -84,7 +84,7 @@ internal sealed partial class NetworkDatabase
 
         if (known is { DeletedUntil: null } && known.Owner == members.Self.Name)
         {
-            // Nobody else writes entries with the keys of this member. If it happens, this entry is correct.
+            // No peer should write to our keys. If one does, reassert our entry.
             if (message.Time >= known.Time && CanCorrect())
             {
                 Write(message.Network, tables, known with { Time = _time = Math.Max(_time, message.Time) + 1 });
@@ -118,7 +118,7 @@ internal sealed partial class NetworkDatabase
             }
         );
 
-        // The deletion of an unknown entry is old news. It is only passed on if members that were separated need it.
+        // A deletion of an unknown entry is usually stale. Relay it only if previously partitioned members may need it.
         bool isNews = known is not null || !isDeleted || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneTime / 6);
         if (isNews)
         {
@@ -144,7 +144,7 @@ internal sealed partial class NetworkDatabase
         return remaining > TimeSpan.Zero && remaining < context.Options.TombstoneTime ? remaining : context.Options.TombstoneTime;
     }
 
-    // The others can know an earlier version of this member's state, from before its restart. Then the current state needs a later time.
+    // Peers may hold our state from before a restart. Supersede it with a later logical time.
     private void OnOwnEntry(NetworkTables tables, EntryEvent message, TableEntry? known)
     {
         bool isDeleted = message.Change == EntryEvent.Types.Change.Deleted;
@@ -186,7 +186,7 @@ internal sealed partial class NetworkDatabase
     {
         if (!_hasContent)
         {
-            // The program has just started and does not know its networks yet.
+            // The process has just started and doesn't know its networks yet.
             return;
         }
 

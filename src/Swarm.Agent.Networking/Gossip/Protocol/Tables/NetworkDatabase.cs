@@ -5,21 +5,23 @@ using Swarm.Agent.Networking.Wire;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The networks and tables of the group, as Docker Engines store them (NetworkDB). Each entry has an owner and a logical time (Lamport, "Time,
-/// Clocks, and the Ordering of Events in a Distributed System", 1978). Only a later write replaces an entry.
+/// Stores the group's networks and tables, compatibly with Docker's NetworkDB. Each entry has an owner and a logical time (Lamport, "Time,
+/// Clocks, and the Ordering of Events in a Distributed System", 1978), and the last write wins.
 /// </summary>
 /// <remarks>
-/// Nobody can take back a logical time that is too high. So this member never adopts the times of others. It only needs times that are later
-/// than those of its own earlier writes. Not thread-safe.
+/// An inflated logical clock cannot be turned back, so this member doesn't adopt its peers' clocks. Its timestamps only need to exceed
+/// those of its earlier writes. Not thread-safe.
 /// </remarks>
 internal sealed partial class NetworkDatabase(GossipContext context, MemberList members)
 {
-    /// <summary>Messages with a later time are wrong: a member would need more than a million writes per second for centuries.</summary>
+    /// <summary>
+    /// Later times are rejected as invalid. Reaching this value would take over a million writes per second for centuries.
+    /// </summary>
     private const ulong MaxTime = 1UL << 60;
 
     /// <summary>
-    /// The maximum number of own entries that are corrected in a minute. Without a limit, two members with the same keys would correct each other
-    /// forever, and increase the time each time.
+    /// The maximum number of local entries reasserted per minute. Without a limit, two members with the same keys would overwrite each
+    /// other endlessly, inflating the logical clock.
     /// </summary>
     private const int MaxCorrections = 200;
 
@@ -36,24 +38,24 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     private int _corrections;
     private ulong _time;
 
-    /// <summary>The networks of the other members.</summary>
+    /// <summary>The networks that each peer has joined.</summary>
     public MemberNetworks Attachments { get; } = new(context);
 
-    /// <summary>Called when another member joins a network of this member.</summary>
+    /// <summary>Called when a peer joins one of this member's networks.</summary>
     public Action<NetworkTables> Attached { get; set; } = static _ => { };
 
-    /// <summary>The networks of this member, ordered by id.</summary>
+    /// <summary>This member's networks, ordered by ID.</summary>
     public IReadOnlyDictionary<string, NetworkTables> Networks => _networks;
 
-    /// <summary>Sets the networks and entries of this member.</summary>
+    /// <summary>Sets this member's networks and entries, and returns the newly joined networks.</summary>
     /// <param name="networks">The ids of all networks.</param>
-    /// <param name="entries">All entries. Their networks must be in the list.</param>
+    /// <param name="entries">All local entries, each of which must belong to a listed network.</param>
     public IReadOnlyList<string> SetContent(IReadOnlyCollection<string> networks, IReadOnlyCollection<GossipEntry> entries)
     {
         _hasContent = true;
         foreach (string left in _networks.Keys.Except(networks, StringComparer.Ordinal).ToList())
         {
-            // The others then remove all entries of this member. So they need no events for the single entries.
+            // Peers drop all our entries when we leave a network, so per-entry deletions are unnecessary.
             _networks.Remove(left);
             _left[left] = ++_time;
             Announce(left, _time, hasLeft: true);
@@ -79,7 +81,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         return joined;
     }
 
-    /// <summary>Gets the entries of other members that are reachable.</summary>
+    /// <summary>Gets the entries owned by reachable peers.</summary>
     public IReadOnlyList<GossipEntry> GetEntries(string network)
     {
         if (!_networks.TryGetValue(network, out NetworkTables? tables))
@@ -95,10 +97,10 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         ];
     }
 
-    /// <summary>Gets the networks in which both this member and another one are.</summary>
+    /// <summary>Gets the networks shared with a peer.</summary>
     public IReadOnlyList<string> GetCommonNetworks(string member) => [.. _networks.Keys.Where(n => Attachments.Contains(member, n))];
 
-    /// <summary>Creates the list of all members' networks, for the exchange with another member.</summary>
+    /// <summary>Serializes all network memberships for a state exchange.</summary>
     public byte[] CreateAttachmentList() =>
         ToData(
             DataKind.AttachmentList,
@@ -119,7 +121,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             }
         );
 
-    /// <summary>Informs all members about the networks of this member again. Members that know them ignore it.</summary>
+    /// <summary>Re-announces this member's networks. Peers ignore duplicates.</summary>
     public void AnnounceNetworks()
     {
         foreach ((string network, NetworkTables tables) in _networks)
@@ -144,16 +146,16 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             )
         );
 
-    /// <summary>Creates a message with all entries of some networks.</summary>
+    /// <summary>Creates a sync message containing the entries for the given networks.</summary>
     /// <param name="request">
-    /// The time of the request that this message responds to. The response needs a later time. Null if this is a request.
+    /// The logical time of the request being answered, which the response must exceed, or null to create a request.
     /// </param>
     public byte[] CreateTableSync(IReadOnlyList<string> networks, ulong? request)
     {
         var batch = new Batch();
         int space = MaxSyncBytes;
 
-        // If there are too many entries, the others get the own entries from this member, and the remaining entries from their owners.
+        // Put local entries first in case the message is truncated. Peers can get the rest from their owners.
         IEnumerable<(string Network, TableEntry Entry)> ownEntriesFirst = networks
             .Where(_networks.ContainsKey)
             .SelectMany(n => _networks[n].Entries.Select(e => (Network: n, Entry: e)))
@@ -183,17 +185,17 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         );
     }
 
-    /// <summary>Returns whether a response to a request with this time is possible.</summary>
+    /// <summary>Determines whether a request's logical time leaves room for a later one in the response.</summary>
     public static bool CanRespond(ulong time) => time < MaxTime;
 
-    /// <summary>Removes everything that is old enough.</summary>
+    /// <summary>Removes expired tombstones, entries and members.</summary>
     public void Forget()
     {
         foreach (NetworkTables tables in _networks.Values)
         {
             tables.Remove(e => e.DeletedUntil < context.Now);
 
-            // The entries of a lost member are hidden. If it comes back later, it sends them again.
+            // An unreachable member's entries are already hidden, and it resends them if it returns.
             tables.Remove(e => members.Find(e.Owner) is { LostAt: { } lost } && context.Now - lost > context.Options.TombstoneTime / 2);
         }
 

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Agent.Networking;
 
-/// <summary>The tables of one network to which this member belongs. Not thread-safe.</summary>
+/// <summary>The tables for a network that this member has joined. Not thread-safe.</summary>
 /// <param name="time">The logical time at which this member joined the network.</param>
 /// <param name="maxPacketBytes">The maximum size of a packet.</param>
 internal sealed class NetworkTables(ulong time, int maxPacketBytes)
 {
-    /// <summary>The bytes that a packet with entries needs for itself.</summary>
+    /// <summary>The per-packet overhead, in bytes.</summary>
     public const int PacketOverhead = 16;
 
-    /// <summary>The bytes that a packet needs for each entry.</summary>
+    /// <summary>The per-entry overhead, in bytes.</summary>
     public const int EntryOverhead = 8;
 
     private const int MaxNews = 20_000;
@@ -19,13 +19,13 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
     /// <summary>The logical time at which this member joined the network.</summary>
     public ulong Time { get; set; } = time;
 
-    /// <summary>Changes of this member's own entries. They are sent first.</summary>
+    /// <summary>Pending broadcasts of local changes, which are sent first.</summary>
     public BroadcastQueue OwnNews { get; } = new(MaxNews, maxPacketBytes - PacketOverhead - EntryOverhead);
 
-    /// <summary>Changes of other members, which this member passes on.</summary>
+    /// <summary>Changes from peers that are waiting to be relayed.</summary>
     public BroadcastQueue OtherNews { get; } = new(MaxNews, maxPacketBytes - PacketOverhead - EntryOverhead);
 
-    /// <summary>Whether the member has received all entries from another member.</summary>
+    /// <summary>Whether a full sync has been received from a peer.</summary>
     public bool IsSynchronized { get; set; }
 
     /// <summary>All entries, ordered by table and key, including deleted entries.</summary>
@@ -35,8 +35,8 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
 
     public void Set(TableEntry entry) => _entries[entry.Path] = entry;
 
-    /// <summary>Removes entries.</summary>
-    /// <returns>Whether there were any.</returns>
+    /// <summary>Removes the entries that match a predicate.</summary>
+    /// <returns>True if any were removed.</returns>
     public bool Remove(Func<TableEntry, bool> isMatch)
     {
         List<string> removed = [.. _entries.Values.Where(isMatch).Select(static e => e.Path)];
@@ -45,13 +45,13 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
     }
 }
 
-/// <summary>A stored entry of a table, or the mark that it was deleted. Immutable.</summary>
+/// <summary>An immutable table entry or tombstone.</summary>
 /// <param name="Owner">The member that wrote the entry last.</param>
 /// <param name="Time">The logical time of the write. Only a later write replaces the entry.</param>
 /// <param name="Value">
-/// The content. A deleted entry keeps its last content: Docker Engines need it to remove the container from their balancers.
+/// The value. Tombstones keep the last value, which Docker needs to remove the container from its load balancers.
 /// </param>
-/// <param name="DeletedUntil">For a deleted entry: how long it must be remembered. Otherwise null.</param>
+/// <param name="DeletedUntil">The time at which the tombstone expires, or null for a live entry.</param>
 internal sealed record TableEntry(
     string Table,
     string Key,
@@ -64,7 +64,7 @@ internal sealed record TableEntry(
     /// <summary>Whether the entry was sent as an update.</summary>
     public bool IsUpdate { get; init; }
 
-    /// <summary>The place of the entry in its network.</summary>
+    /// <summary>The table and key, which together identify the entry within its network.</summary>
     public string Path => ToPath(Table, Key);
 
     public static string ToPath(string table, string key) => table + "/" + key;

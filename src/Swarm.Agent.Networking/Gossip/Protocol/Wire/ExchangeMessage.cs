@@ -3,15 +3,17 @@ using System.Buffers;
 
 namespace Swarm.Agent.Networking;
 
-/// <summary>The complete state of a member: the members that it knows, and their networks. Two members send it to each other. Immutable.</summary>
-/// <param name="Data">The networks: a <see cref="Swarm.Agent.Networking.Wire.Data"/> message. Empty if the sender has none.</param>
-/// <param name="IsJoin">Whether the sender does not know the other members yet.</param>
+/// <summary>An immutable full-state message exchanged between two peers, listing the known members and their networks.</summary>
+/// <param name="Data">
+/// The network memberships as a serialized <see cref="Swarm.Agent.Networking.Wire.Data"/> message, or empty if the sender has none.
+/// </param>
+/// <param name="IsJoin">Whether the sender is joining the group.</param>
 internal sealed record ExchangeMessage(IReadOnlyList<MemberAnnouncement> Members, ReadOnlyMemory<byte> Data, bool IsJoin)
 {
     /// <summary>Reads a message.</summary>
-    /// <param name="message">The message without its first byte.</param>
+    /// <param name="message">The message, excluding the leading type byte.</param>
     /// <param name="maxMembers">The maximum number of members.</param>
-    /// <returns>The message, without members with impossible values.</returns>
+    /// <returns>The message, with invalid members omitted.</returns>
     /// <exception cref="InvalidDataException">The message is malformed or has too many members.</exception>
     public static ExchangeMessage Read(ReadOnlyMemory<byte> message, int maxMembers)
     {
@@ -39,7 +41,7 @@ internal sealed record ExchangeMessage(IReadOnlyList<MemberAnnouncement> Members
             : throw new InvalidDataException("a list of members is not complete");
     }
 
-    /// <summary>Creates the message with its first byte.</summary>
+    /// <summary>Serializes the message, including the leading type byte.</summary>
     public ReadOnlyMemory<byte> ToMessage()
     {
         var output = new ArrayBufferWriter<byte>();

@@ -10,8 +10,8 @@ internal static class GossipReader
     private const int ChecksumBytes = 4;
 
     /// <summary>Unpacks a message.</summary>
-    /// <param name="maxBytes">The maximum size of all decompressed parts together.</param>
-    /// <param name="process">Receives the kind and the content of each simple message.</param>
+    /// <param name="maxBytes">The maximum total size of the decompressed parts.</param>
+    /// <param name="process">Called with the kind and body of each innermost message.</param>
     /// <exception cref="InvalidDataException">The message is malformed. Its earlier parts may have been processed.</exception>
     public static void Read(ReadOnlyMemory<byte> message, int maxBytes, Action<MessageKind, ReadOnlyMemory<byte>> process) =>
         Read(message, ref maxBytes, process, depth: 0);
@@ -28,7 +28,7 @@ internal static class GossipReader
         switch (kind)
         {
             case MessageKind.Checksum when content.Length > ChecksumBytes:
-                // The encryption has already found all errors.
+                // Skip the checksum, since authenticated encryption already detects corruption.
                 Read(content[ChecksumBytes..], ref maxBytes, process, depth + 1);
                 break;
             case MessageKind.Compressed:
@@ -79,7 +79,7 @@ internal static class GossipReader
     }
 }
 
-/// <summary>The first byte of a message between members. The numbers are those of HashiCorp's memberlist, which Docker Engines use.</summary>
+/// <summary>The leading type byte of a gossip message. The values match HashiCorp's memberlist, which Docker uses.</summary>
 internal enum MessageKind : byte
 {
     Ping = 0,

@@ -12,15 +12,15 @@ internal static class GossipWriter
     /// <summary>The maximum number of parts in a compound message.</summary>
     public const int MaxParts = 255;
 
-    /// <summary>The bytes that a compound message needs for itself.</summary>
+    /// <summary>The fixed overhead of a compound message, in bytes.</summary>
     public const int CompoundOverhead = 2;
 
-    /// <summary>The bytes that a compound message needs for each part.</summary>
+    /// <summary>The per-part overhead of a compound message, in bytes.</summary>
     public const int PartOverhead = 2;
 
     /// <summary>Creates a message.</summary>
-    /// <param name="kind">The kind of the message.</param>
-    /// <param name="fields">The fields: numbers, flags, texts, bytes or null.</param>
+    /// <param name="kind">The message kind.</param>
+    /// <param name="fields">The fields. Values can be integers, booleans, strings, IP addresses, bytes or null.</param>
     public static byte[] Create(MessageKind kind, params ReadOnlySpan<(string Name, object? Value)> fields)
     {
         var output = new ArrayBufferWriter<byte>();
@@ -29,7 +29,7 @@ internal static class GossipWriter
         return output.WrittenSpan.ToArray();
     }
 
-    /// <summary>Writes the first byte of a message.</summary>
+    /// <summary>Writes the leading type byte.</summary>
     public static void Write(IBufferWriter<byte> output, MessageKind kind)
     {
         output.GetSpan(1)[0] = (byte)kind;
@@ -75,11 +75,11 @@ internal static class GossipWriter
         writer.Flush();
     }
 
-    /// <summary>Creates a message of the kind <see cref="MessageKind.Data"/> for a packet.</summary>
+    /// <summary>Creates a <see cref="MessageKind.Data"/> message for a packet.</summary>
     public static byte[] CreateData(ReadOnlySpan<byte> data) => [(byte)MessageKind.Data, .. data];
 
-    /// <summary>Joins messages for one packet. A single message stays as it is.</summary>
-    /// <param name="parts">1 to <see cref="MaxParts"/> messages with up to 65,535 bytes each.</param>
+    /// <summary>Combines messages into one compound message. A single message is returned unchanged.</summary>
+    /// <param name="parts">Between 1 and <see cref="MaxParts"/> messages of up to 65,535 bytes each.</param>
     public static ReadOnlyMemory<byte> Join(IReadOnlyList<ReadOnlyMemory<byte>> parts)
     {
         if (parts.Count == 1)

@@ -2,8 +2,7 @@
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Expands data that was compressed with the algorithm of Lempel, Ziv and Welch (Welch, "A technique for high-performance data compression",
-/// 1984), with codes of 9 to 12 bits, as in GIF files.
+/// Decompresses LZW data with GIF-style codes of 9 to 12 bits (Welch, "A technique for high-performance data compression", 1984).
 /// </summary>
 internal static class Lzw
 {
@@ -14,14 +13,14 @@ internal static class Lzw
     private const int MaxWidth = 12;
     private const int Codes = 1 << MaxWidth;
 
-    /// <summary>Expands data.</summary>
+    /// <summary>Decompresses data.</summary>
     /// <param name="data">The compressed data.</param>
     /// <param name="maxBytes">The maximum size of the result.</param>
     /// <returns>The original data.</returns>
-    /// <exception cref="InvalidDataException">The data is damaged, or the result is too large.</exception>
+    /// <exception cref="InvalidDataException">The data is corrupt, or the result is too large.</exception>
     public static ReadOnlyMemory<byte> Expand(ReadOnlySpan<byte> data, int maxBytes)
     {
-        // Each code stands for a part of the output that was already written.
+        // Each code refers to a range of the output written so far.
         int[] starts = new int[Codes];
         int[] lengths = new int[Codes];
         byte[] output = new byte[Math.Min(maxBytes, Math.Max(256, 4L * data.Length))];
@@ -60,7 +59,7 @@ internal static class Lzw
                 continue;
             }
 
-            // The new code is the last part of the output and the next byte, which is the first byte of this part.
+            // The new dictionary entry is the previous sequence plus the first byte of the current one.
             bool isNew = lastLength > 0 && next < Codes;
             if (isNew)
             {
@@ -100,7 +99,7 @@ internal static class Lzw
             }
             else
             {
-                // The part can overlap with the new output, so the bytes are copied one by one.
+                // Copy byte by byte, because the source range can overlap the bytes being written.
                 for (int i = 0; i < length; i++)
                 {
                     output[written + i] = output[starts[code] + i];

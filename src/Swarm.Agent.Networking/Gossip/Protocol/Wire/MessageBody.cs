@@ -7,8 +7,7 @@ using MessagePack;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// The content of a message: a MessagePack map from names to values. Names and texts use the old format without binary types, in which texts
-/// and bytes look the same. Immutable.
+/// An immutable message body, encoded as a MessagePack map. It uses the legacy format, which does not distinguish strings from binary data.
 /// </summary>
 internal sealed class MessageBody
 {
@@ -22,8 +21,8 @@ internal sealed class MessageBody
     /// <summary>Reads a map.</summary>
     /// <param name="data">The data, which starts with the map.</param>
     /// <param name="length">The length of the map in bytes.</param>
-    /// <returns>The fields. Their bytes are parts of <paramref name="data"/>.</returns>
-    /// <exception cref="InvalidDataException">The data does not start with such a map.</exception>
+    /// <returns>The parsed body, whose byte values are slices of <paramref name="data"/>.</returns>
+    /// <exception cref="InvalidDataException">The data does not start with a valid map.</exception>
     public static MessageBody Read(ReadOnlyMemory<byte> data, out int length)
     {
         try
@@ -51,7 +50,7 @@ internal sealed class MessageBody
         }
     }
 
-    /// <summary>Gets a number. 0 if the field is missing.</summary>
+    /// <summary>Gets a numeric field, or 0 if it is missing.</summary>
     /// <exception cref="InvalidDataException">The number is negative or too large.</exception>
     public uint GetNumber(string name)
     {
@@ -59,11 +58,11 @@ internal sealed class MessageBody
         return number is >= 0 and <= uint.MaxValue ? (uint)number : throw new InvalidDataException($"{name} is {number}");
     }
 
-    /// <summary>Gets a flag. False if the field is missing.</summary>
+    /// <summary>Gets a boolean field, or false if it is missing.</summary>
     public bool GetFlag(string name) => _fields.GetValueOrDefault(name).Number != 0;
 
-    /// <summary>Gets the name of a member. Empty if the field is missing.</summary>
-    /// <exception cref="InvalidDataException">The text is too long.</exception>
+    /// <summary>Gets a string field, or an empty string if it is missing.</summary>
+    /// <exception cref="InvalidDataException">The string exceeds 255 bytes.</exception>
     public string GetText(string name)
     {
         ReadOnlyMemory<byte> bytes = GetBytes(name);
@@ -72,10 +71,10 @@ internal sealed class MessageBody
             : throw new InvalidDataException($"{name} has {bytes.Length} bytes");
     }
 
-    /// <summary>Gets bytes. Empty if the field is missing.</summary>
+    /// <summary>Gets a binary field, or an empty buffer if it is missing.</summary>
     public ReadOnlyMemory<byte> GetBytes(string name) => _fields.GetValueOrDefault(name).Bytes;
 
-    /// <summary>Gets an address from two fields. Null if they contain no address.</summary>
+    /// <summary>Gets an endpoint from an address field and a port field, or null if they are invalid.</summary>
     public IPEndPoint? GetAddress(string address, string port)
     {
         ReadOnlyMemory<byte> bytes = GetBytes(address);

@@ -5,7 +5,7 @@ using Swarm.Raft;
 
 namespace Swarm.Manager;
 
-/// <summary>Encodes an entry as <c>raftpb.Entry</c>. One object reads all entries of a message, one after the other.</summary>
+/// <summary>Encodes a log entry as <c>raftpb.Entry</c>. One instance is reused to read all entries in a message.</summary>
 internal sealed class EntryWire : WireMessage<EntryWire>
 {
     private const uint TypeTag = (1 << 3) | 0,

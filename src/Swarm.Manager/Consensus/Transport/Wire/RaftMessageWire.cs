@@ -6,8 +6,8 @@ using Swarm.Raft;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Encodes a message as <c>raftpb.Message</c> (proto2, all fields are optional). Zeros are not written, because they have the same meaning
-/// as a missing field. A MsgSnap also contains one chunk of the snapshot.
+/// Encodes a message as <c>raftpb.Message</c> (proto2, all fields optional). Zero values are omitted, since they are equivalent to missing
+/// fields. A MsgSnap also carries one snapshot chunk.
 /// </summary>
 internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
 {
@@ -213,7 +213,7 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
             },
         };
 
-        // In proto2, a field that was set is also written if it is empty.
+        // Set these only when needed, because proto2 serializes any field that was set, even to its default.
         if (from.AutoLeave)
         {
             members.AutoLeave = true;

@@ -5,8 +5,8 @@ using Google.Protobuf.Reflection;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The base class of the messages with a hand-written encoding. They use the readers and writers of the protobuf library, but need no
-/// additional object for each entry. Equality compares references.
+/// Base class for hand-serialized messages, which use the protobuf readers and writers without allocating an object per entry. Instances
+/// use reference equality.
 /// </summary>
 internal abstract class WireMessage<T> : IMessage<T>, IBufferMessage
     where T : WireMessage<T>

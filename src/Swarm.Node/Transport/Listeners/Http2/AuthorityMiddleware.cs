@@ -6,7 +6,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
-/// <summary>Runs an <see cref="AuthorityRewriter"/> between TLS and Kestrel on the connections of one listener.</summary>
+/// <summary>Connection middleware that runs an <see cref="AuthorityRewriter"/> between TLS and Kestrel.</summary>
 internal sealed class AuthorityMiddleware(ConnectionDelegate next, ILogger logger)
 {
     private const long MaxBuffer = 256 * 1024;

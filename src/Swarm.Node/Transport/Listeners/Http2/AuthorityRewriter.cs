@@ -13,7 +13,7 @@ namespace Swarm.Hosting;
 /// </remarks>
 internal sealed class AuthorityRewriter
 {
-    /// <summary>The header table size that the server must announce. It is also the default of HTTP/2.</summary>
+    /// <summary>The header table size that the server must advertise, which is also the HTTP/2 default.</summary>
     public const int HeaderTableSize = 4096;
 
     /// <summary>The maximum size of one header block in bytes, encoded or decoded.</summary>
@@ -46,8 +46,8 @@ internal sealed class AuthorityRewriter
 
     private static ReadOnlySpan<byte> Preface => "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8;
 
-    /// <summary>Processes received data and writes the data for Kestrel.</summary>
-    /// <param name="input">Any part of the stream.</param>
+    /// <summary>Processes incoming data and writes the result for Kestrel.</summary>
+    /// <param name="input">The next chunk of the stream, of any size.</param>
     /// <param name="output">Receives the rewritten data.</param>
     /// <exception cref="HpackException">The data is not valid HTTP/2, or a limit is exceeded. Close the connection.</exception>
     public void Push(ReadOnlySpan<byte> input, IBufferWriter<byte> output)
@@ -222,7 +222,7 @@ internal sealed class AuthorityRewriter
 }
 
 /// <summary>
-/// Encodes header blocks with literals only (RFC 7541 §6.2.2, §6.2.3). The table of the receiver stays empty, so this class needs no state.
+/// A stateless HPACK encoder that writes only literals, leaving the receiver's dynamic table empty (RFC 7541 §6.2.2, §6.2.3).
 /// </summary>
 internal static class HpackEncoder
 {

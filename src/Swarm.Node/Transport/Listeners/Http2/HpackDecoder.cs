@@ -4,16 +4,16 @@ using System.Text;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Decodes header blocks (RFC 7541). The decoder and the client's encoder must have the same dynamic table. So the decoder must receive
-/// every header block of a connection, in order. Not thread-safe.
+/// Decodes header blocks (RFC 7541). To keep its dynamic table in sync with the client's, the decoder must see every header block on the
+/// connection, in order. Not thread-safe.
 /// </summary>
-/// <param name="maxTableSize">The table size that the server allows the client (SETTINGS_HEADER_TABLE_SIZE).</param>
-/// <param name="maxListSize">The maximum size of one decoded block. Each field counts with its size in the table.</param>
+/// <param name="maxTableSize">The maximum dynamic table size the client may use (SETTINGS_HEADER_TABLE_SIZE).</param>
+/// <param name="maxListSize">The maximum size of a decoded block, measured as the sum of its fields' table entry sizes.</param>
 internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
 {
     private readonly int _maxTableSize = maxTableSize;
 
-    // The newest entry is first, because indexes start at the newest entry.
+    // Newest entry first, to match HPACK indexing.
     private readonly LinkedList<HeaderField> _table = new();
     private int _tableSize;
     private int _tableLimit = maxTableSize;
@@ -25,7 +25,7 @@ internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
     public int TableSize => _tableSize;
 
     /// <summary>Decodes one complete header block.</summary>
-    /// <exception cref="HpackException">The block is damaged or too large.</exception>
+    /// <exception cref="HpackException">The block is malformed or too large.</exception>
     public List<HeaderField> Decode(ReadOnlySpan<byte> block)
     {
         var fields = new List<HeaderField>();
@@ -121,7 +121,7 @@ internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
 
         for (int shift = 0; ; shift += 7)
         {
-            // Four more bytes are enough for every valid number.
+            // No valid integer needs more than four continuation bytes.
             if (block.IsEmpty || shift > 21)
             {
                 throw new HpackException("a number in the headers is incomplete or too large");
@@ -157,14 +157,14 @@ internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
     }
 }
 
-/// <summary>One header as bytes. A sensitive header must never be added to a table (RFC 7541 §7.1.3).</summary>
+/// <summary>A raw header name and value. Sensitive headers must never be indexed (RFC 7541 §7.1.3).</summary>
 internal readonly record struct HeaderField(byte[] Name, byte[] Value, bool IsSensitive = false)
 {
     /// <summary>Gets the size of this header in a dynamic table (RFC 7541 §4.1).</summary>
     public int Size => Name.Length + Value.Length + 32;
 }
 
-/// <summary>The static table of RFC 7541, Appendix A. The first entry has the index 1.</summary>
+/// <summary>The static table from RFC 7541, Appendix A. Indexes are 1-based.</summary>
 internal static class HpackStaticTable
 {
     private static readonly HeaderField[] Entries = Build(

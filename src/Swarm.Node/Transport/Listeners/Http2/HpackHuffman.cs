@@ -4,8 +4,8 @@ using System.Buffers;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The Huffman code of RFC 7541, Appendix B. The code is canonical, so the code lengths define it. Codes of the same length are assigned in
-/// the order of the symbols.
+/// The Huffman code from RFC 7541, Appendix B. It is canonical (codes of equal length are assigned in symbol order), so the code lengths
+/// fully define it.
 /// </summary>
 internal static class HpackHuffman
 {
@@ -13,7 +13,7 @@ internal static class HpackHuffman
     private const int LongestCode = 30;
     private const int ShortestCode = 5;
 
-    // The code length of each byte, then of the end-of-string symbol.
+    // Code lengths for each byte value, followed by the end-of-string symbol.
     private static ReadOnlySpan<byte> Lengths =>
         [
             13,
@@ -275,7 +275,7 @@ internal static class HpackHuffman
             30,
         ];
 
-    // Symbols in the order of their codes. The other arrays contain, for each length, the first code and the index of its first symbol.
+    // Symbols sorted by code. FirstCode and FirstSymbol give the first code and first symbol index for each code length.
     private static readonly short[] Symbols = new short[EndOfString + 1];
     private static readonly uint[] FirstCode = new uint[LongestCode + 1];
     private static readonly int[] FirstSymbol = new int[LongestCode + 2];
@@ -307,7 +307,7 @@ internal static class HpackHuffman
 
     /// <summary>Decodes a string.</summary>
     /// <exception cref="HpackException">
-    /// The string contains the end-of-string symbol, or its padding is not the start of that symbol.
+    /// The string contains the end-of-string symbol, or its padding is not a prefix of that symbol.
     /// </exception>
     public static byte[] Decode(ReadOnlySpan<byte> data)
     {
@@ -348,9 +348,7 @@ internal static class HpackHuffman
             : throw new HpackException("the padding of a Huffman string is invalid");
     }
 
-    /// <summary>
-    /// Encodes a string. Only tests use this method, because <see cref="HpackEncoder"/> writes strings without Huffman code.
-    /// </summary>
+    /// <summary>Encodes a string. Used only by tests, because <see cref="HpackEncoder"/> does not use Huffman coding.</summary>
     public static byte[] Encode(ReadOnlySpan<byte> text)
     {
         var output = new List<byte>();
