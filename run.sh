@@ -1,15 +1,15 @@
 #!/usr/bin/env bash
-# Starts a real cluster on this machine: one manager and two workers. They run a small web server with five replicas as processes.
-# It does not need Docker.
+# Starts a real cluster on this machine: one manager and two workers, running five replicas of a small web server as processes.
+# Docker is not required.
 #
-#   ./run.sh                shows a demonstration; then the cluster runs until you press Ctrl-C
-#   ./run.sh --once         stops the cluster after the demonstration; the exit code is 0 if each step succeeded
-#   ./run.sh --embedded     runs a shop with 10,000 tenants as its own cluster, kills and replaces each process under load, and prints the gaps
-#   ./run.sh --docker       runs containers, on the Docker Engine at DOCKER_HOST or at the usual socket
+#   ./run.sh                runs a demo, then keeps the cluster running until you press Ctrl-C
+#   ./run.sh --once         stops the cluster after the demo; the exit code is 0 if every step succeeded
+#   ./run.sh --embedded     runs a 10,000-tenant shop as its own cluster, kills and replaces each process under load, and reports downtime
+#   ./run.sh --docker       runs containers on the Docker Engine at DOCKER_HOST or the default socket
 #   ./run.sh --managers 3   starts three managers (or 5, or 7) and kills the leader during a service update, which still completes
-#   ./run.sh --docker-cli   controls two hosts with the docker command: init, join, services, stacks
+#   ./run.sh --docker-cli   controls two hosts with the Docker CLI: init, join, services, stacks
 #   ./run.sh --mesh         connects containers on three hosts, each with its own Docker Engine, in network namespaces
-#   ./run.sh --balancer     balances a virtual address over local processes with the kernel, in network namespaces
+#   ./run.sh --balancer     uses the kernel to load-balance a virtual IP across local processes, in network namespaces
 #   ./run.sh --build        only builds bin/swarmd, bin/swarmctl, bin/swarm-rafttool and bin/WebReplica
 # You can combine --once with --embedded, --docker, --docker-cli, --managers, --mesh and --balancer.
 set -uo pipefail
@@ -62,7 +62,7 @@ build() {
   done
 }
 
-# With --once, it runs with IPVS and without. The exit code is 0 if the processes received the correct shares of the connections.
+# With --once, runs both with and without IPVS. The exit code is 0 if each process received its expected share of connections.
 show_balancer() {
   local program=artifacts/bin/Balancer/release/Balancer
   need iproute2 ip iptables iptables nftables nft || exit 1

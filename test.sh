@@ -131,7 +131,7 @@ show_slowest() {
     sort -rn | sed -n -e '1i Slowest tests:' -e 1,10p
 }
 
-# run_under_wine: repeats the fast level on the runtime for Windows. The script lists the tests that it leaves out. They are not counted here.
+# run_under_wine: reruns the fast suite on the Windows runtime. wine.sh lists the tests it excludes, which are not counted here.
 run_under_wine() {
   local log=artifacts/test-logs/Wine.log good bad
   SWARM_SEEDS='' attended eng/labs/wine.sh test --no-build >"$log" 2>&1
@@ -141,7 +141,7 @@ run_under_wine() {
   passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-0}))
 }
 
-# run_on_net11 PROJECT ARGUMENT...: repeats its fast level. The folder has no other runtime that the program could use.
+# run_on_net11 PROJECT ARGUMENT...: reruns the project's fast suite. The folder has no other runtime to fall back to.
 run_on_net11() {
   local root=$PWD/artifacts/tools/net11
   run "Net11-$1" env "DOTNET_ROOT=$root" "DOTNET_ROOT_${architecture_here^^}=$root" DOTNET_ROLL_FORWARD=Major SWARM_SEEDS= \
@@ -179,7 +179,7 @@ build() {
   fi
 }
 
-# run_levels NAME: runs the projects, classes or methods with this name. The empty name runs all.
+# run_levels NAME: runs the projects, classes or methods that match NAME. An empty name runs everything.
 run_levels() {
   local projects kind filter=() level project start before
   start=$(counted)
@@ -214,14 +214,14 @@ run_levels() {
     done
     [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the level $level has no tests."
   done
-  # Without root, the tests of Swarm.Wine.Tests were skipped, and have said why.
+  # Without root, Swarm.Wine.Tests has already skipped its tests and reported why.
   if [[ ${levels[1]:-} = Long && -z ${filter[*]} && " ${projects[*]} " = *" Swarm.Wine.Tests "* && $(id -u) = 0 ]]; then run_under_wine; fi
   [ "$(counted)" -gt "$start" ] || fail "'$1' has no tests in the levels that ran. Add --smoke or --all."
 }
 
 if [ "${levels[1]:-}" = Long ]; then
   export SWARM_SEEDS=${SWARM_SEEDS:-random}
-  # The long level starts swarmd and swarmctl thousands of times. Compiling them to machine code first saves time.
+  # The long suite starts swarmd and swarmctl thousands of times, so precompiling them saves time.
   [[ ${#names[@]} -gt 0 && ${names[*]} != *Kubernetes* ]] || precompile=true
 fi
 ! $quick || export SWARM_SEEDS=${SWARM_SEEDS:-quick}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Publishes swarmctl and swarmd with NativeAOT, then uses both. This takes some minutes.
-# For each program, it prints whether it works, and the compiler's warnings about its dependencies. At the end, it prints the processor time of
-# "swarmctl node ls". The exit code is 0 if both programs work and swarmctl has no warnings.
+# Publishes swarmctl and swarmd with NativeAOT, then exercises both. This takes a few minutes.
+# Reports whether each program works and any compiler warnings about its dependencies, then the CPU time of "swarmctl node ls". The exit
+# code is 0 if both programs work and swarmctl has no warnings.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 . eng/lib/need.sh
@@ -15,7 +15,7 @@ for sample in swarmctl swarmd; do
   started=$SECONDS
   publish_native "$sample" "$architecture_here" "$out" || { bad=1; continue; }
 
-  # The warnings, counted for each assembly.
+  # Count the warnings by assembly.
   warnings=$(grep -oE "warning IL[0-9]+: .*" "$log" | sed -E 's/^warning (IL[0-9]+): ([A-Za-z0-9.]+).*/  \1 \2/' | sort | uniq -c | sort -rn)
   [ -z "$warnings" ] || head -n 10 <<<"$warnings"
   if [ "$sample" = swarmctl ] && [ -n "$warnings" ]; then
@@ -35,7 +35,7 @@ for sample in swarmctl swarmd; do
 done
 [ $bad = 0 ] || exit $bad
 
-# Starts a node and measures the client.
+# Start a node and time the client.
 state=$(mktemp -d)
 socket="$state/swarm.sock"
 artifacts/aot/swarmd/swarmd -d "$state/node" --listen-control-api "$socket" --listen-remote-api 127.0.0.1:0 --executor process \
@@ -46,7 +46,7 @@ nodes() { artifacts/aot/swarmctl/swarmctl --socket "$socket" node ls; }
 for _ in $(seq 300); do nodes >/dev/null 2>&1 && break; sleep 0.1; done
 nodes || { echo "swarmctl node ls: fails"; tail "$state/log"; exit 1; }
 
-# The attributes of the messages must still exist: they define the JSON for the docker command.
+# The message attributes must survive trimming, because they define the JSON that the Docker CLI sees.
 api=$(curl -sS --max-time 60 --unix-socket "$state/docker.sock" http://docker/v1.50/nodes 2>&1)
 grep -qF '"Spec":{"Labels":{},"Role":"manager","Availability":"active"}' <<<"$api" || { echo "swarmd --docker-api: fails: $api"; exit 1; }
 echo "swarmd --docker-api: works"

@@ -3,47 +3,46 @@
 # Expect the comparisons to run for several minutes after the build, and failover for much longer.
 # usage: eng/checks/bench.sh NAME [ARGUMENT...]
 #
-#   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
-#                             Publish its result with your figures, otherwise they cannot be compared
-#   limits [JOBS] [SCHEDULES] a rate, partitions and schedules on three processes (default: 100000 of each)
-#   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, and no test of waiting jobs)
+#   calibrate [SECONDS]       this machine's CPU, durable 4 KiB writes and TLS round trips (default: 2 s each). Most benchmarks run this
+#                             first. Publish the result with your numbers so that others can compare them
+#   limits [JOBS] [SCHEDULES] a rate limit, partitions and schedules on three processes (default: 100000 of each)
+#   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, no job backlog test)
 #   peers [--keys N] [--seconds N] [PEER...]
-#                             claims, and then the same work with wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
-#                             keys, 3 s for each round of jobs). It installs PostgreSQL, and starts temporary servers
-#   quiet [SETUP...]          CPU time, latency and disk writes at 50 single jobs per second. One host: swarm-single, wolverine-single. Three
-#                             hosts: swarm, wolverine, wolverine-quorum, hangfire (default: all, 135 s each). It counts all processes of the
-#                             machine, so stop other work
+#                             claims, then the same workload on wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
+#                             keys, 3 s per round of jobs). Installs PostgreSQL and starts temporary servers
+#   quiet [SETUP...]          CPU time, latency and disk writes at 50 individual jobs per second. One host: swarm-single, wolverine-single.
+#                             Three hosts: swarm, wolverine, wolverine-quorum, hangfire (default: all, 135 s each). Every process on the
+#                             machine counts, so stop other work first
 #   footprint                 a jobs-only web application on Swarm, Hangfire with SQLite, and Orleans: startup, memory and idle CPU time
-#   backplanes                SignalR on three processes, with this backplane and with that for Redis. It installs Redis, and starts a temporary
-#                             server
+#   backplanes                the Swarm and Redis SignalR backplanes, on three processes. Installs Redis and starts a temporary server
 #   raft-peers                writes and linearizable reads on RaftGroup and DotNext, three processes each (about 3 minutes)
-#   embedded                  a small web application without a node, with a node and with Orleans: start, memory and idle CPU time
+#   embedded                  a small web application without a node, with a node and with Orleans: startup, memory and idle CPU time
 #   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on native swarmd, on swarmd with the JIT, and on SwarmKit's
 #                             swarmd if you pass its path
-#   writes                    writes per second on three processes of swarmd and of etcd. It downloads Debian's etcd
-#   scheduler [OPTION...]     BenchmarkDotNet measures the scheduler. The options are its own, for example --job short
+#   writes                    writes per second on swarmd and etcd, three processes each. Downloads Debian's etcd
+#   scheduler [OPTION...]     scheduler microbenchmarks. Options are passed to BenchmarkDotNet, for example --job short
 #   raft-parts [OPTION...]    the same for Raft: commits, appends, encryption and recovery
-#   costs [ROW...]            time and memory of the control plane for each task
+#   costs [ROW...]            control plane time and memory per task
 #   managers [SECONDS] [ROW[:CALLERS]...]
-#                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
-#   scale [OPTION...] STEP... managers under the load of simulated nodes, for example: scale --nodes 1000 join idle:30 create:10000. With --swarmkit PATH,
-#                             it measures the swarmd of SwarmKit. Without arguments, it shows all options and steps
+#                             writes on full managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s each)
+#   scale [OPTION...] STEP... managers under load from simulated nodes, for example: scale --nodes 1000 join idle:30 create:10000. Pass
+#                             --swarmkit PATH to measure SwarmKit's swarmd, or no arguments to list all options and steps
 #   scale plot CSV... --out DIRECTORY
-#                             draws the results of scale --csv FILE
-#   raft [SECONDS]            the Raft core with three members in one process, and the log on disk (default: 5 s for each row)
+#                             plots the results of scale --csv FILE
+#   raft [SECONDS]            the Raft core with three members in one process, and the on-disk log (default: 5 s per row)
 #   converge [RUNS] [NODES] [TASKS]
-#                             the time until an in-process cluster runs all tasks of a service (default: 20 runs, 3 nodes, 300 tasks)
-#   inproc [TASKS] [ROUNDS]   tasks inside the host program: the time until all run, and the memory for each (default: 10000 tasks, 5 rounds)
-#   failover [KILLS]          kill -9 in a cluster of three processes under load: the time until copies and leader-only work run again, and
-#                             failed calls (default: 100 kills of the leader and 100 of a follower)
+#                             time for an in-process cluster to start all of a service's tasks (default: 20 runs, 3 nodes, 300 tasks)
+#   inproc [TASKS] [ROUNDS]   in-process tasks: time until all are running, and memory per task (default: 10000 tasks, 5 rounds)
+#   failover [KILLS]          kill -9 in a three-process cluster under load: recovery time for replicas and leader-only work, and failed
+#                             calls (default: 100 leader kills and 100 follower kills)
 #   docker [--runs N] [--replicas N] [--rounds N]
-#                             the start of containers: Engine API, docker run, our executor, our service, a service of the engine's own swarm mode
+#                             container startup: Engine API, docker run, our executor, our service and a Docker Swarm mode service
 #   runs process|container|pool [ROUNDS]
 #                             RunAsync versus Process.Start or Docker.DotNet, or a warm claim versus a cold start (default: 3 rounds)
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
-#                             clients that wait for services, as `docker service create` does, beside a Docker Engine
-#   net [ROUNDS]              the configuration of the kernel beside the usual tools, DNS, and overlays (default: 7 rounds). If this kernel has no IPVS,
-#                             it also runs under a separate kernel. Do not compare the figures of the two kernels
+#                             clients that wait for services, as `docker service create` does, compared with a Docker Engine
+#   net [ROUNDS]              kernel configuration versus the standard tools, DNS, and overlays (default: 7 rounds). If this kernel lacks
+#                             IPVS, it also runs under a separate kernel. Results from the two kernels are not comparable
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
@@ -109,7 +108,7 @@ bench_embedded() {
 bench_nodes() {
   need_native "$architecture_here" && publish_native swarmd "$architecture_here" artifacts/aot/swarmd || exit 1
   build_with_dotnet samples/swarmd
-  # The configuration of a machine can prefer a key exchange that costs twice as much.
+  # The machine's OpenSSL configuration may prefer a key exchange that costs twice as much.
   export OPENSSL_CONF=/dev/null
   run_generator compare-nodes --native artifacts/aot/swarmd/swarmd --swarmd artifacts/bin/swarmd/release/swarmd \
     ${1:+--swarmkit "$1"}

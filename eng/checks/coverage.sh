@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the fast level, and prints the share of lines that it reaches in each package. There is no threshold.
-# artifacts/coverage/index.html shows each line.
+# Runs the fast suite and prints line coverage for each package. No threshold is enforced.
+# See artifacts/coverage/index.html for line-by-line results.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh

@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Tests networks under a kernel with IPVS, together with Docker Engines. Each part starts its own kernel. All parts take more than an hour, because this kernel
-# has one slow CPU.
+# Tests networking with Docker Engines under a kernel that has IPVS. Each part boots its own kernel. A full run takes more than an hour,
+# because that kernel has a single slow CPU.
 # usage: eng/checks/docker-workers.sh [PART...]      default: all parts
-#   rollout    two hosts with our nodes: no request fails during an update, at a quarter of the rate that this kernel carries without an update
-#   workers    Docker Engines as workers of our manager: a published port responds on the worker without a task, and names work across both kinds of workers
-#   speed      latency and throughput between two hosts, beside Docker's own overlay network
+#   rollout    two hosts running our nodes: no request fails during an update, at a quarter of the kernel's steady-state capacity
+#   workers    Docker Engines as workers under our manager: a published port responds on the worker that has no task, and names resolve
+#              across both kinds of workers
+#   speed      latency and throughput between two hosts, compared with Docker's own overlay network
 #   takeover   our manager replaces the manager of a Docker swarm: no task restarts, and no request to a published port fails
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
@@ -21,7 +22,7 @@ if [ -z "${KERNEL_LAB:-}" ]; then
   need_native "$architecture_here" && need_engine || exit 1
   need user-mode-linux linux.uml kmod modprobe iptables iptables ipvsadm ipvsadm jq jq || exit 1
   build_with_dotnet benchmarks/Load || exit 1
-  # On this kernel, native programs start three times as fast. Their compilation takes several minutes.
+  # Native binaries start three times as fast on this kernel, though they take several minutes to compile.
   for program in swarmd swarmctl; do publish_native "$program" "$architecture_here" "artifacts/aot/$program" || exit 1; done
   failed=0
   for part in "${parts[@]}"; do
@@ -31,15 +32,15 @@ if [ -z "${KERNEL_LAB:-}" ]; then
   exit $failed
 fi
 
-# ---- under the other kernel
+# ---- under the guest kernel
 part=${parts[0]}
 if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
-  # New network namespaces copy this setting from the first one. Without it, the published ports of Docker Engines do not respond.
+  # New network namespaces inherit this setting from the initial one. Without it, ports published by Docker Engines do not respond.
   echo 1 >/proc/sys/net/ipv4/ip_forward
   : >/etc/resolv.conf # without a DNS server, the engines do not wait for a registry
-  # Each start of a program needs much time of the only CPU, so checks are rare.
+  # Starting a process is expensive on the single CPU, so poll infrequently.
   export TMPDIR=/lab SWARM_STEP_LIMIT=1800 SWARM_STEP_PAUSE=10 SWARM_PROGRAMS=/lab/bin
-  # Threads must not wait actively, because system calls are slow on this kernel.
+  # Disable spin-waiting, because system calls are slow on this kernel.
   export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
   mkdir -p /lab/bin && cp artifacts/aot/swarmd/swarmd artifacts/aot/swarmctl/swarmctl /lab/bin/ || exit 1
 fi
@@ -56,18 +57,18 @@ leave() {
   stop_engines
 }
 
-# api HOST METHOD PATH [JSON]: calls the engine of a host.
+# api HOST METHOD PATH [JSON]: calls a host's Engine API.
 api() { engine_curl "$(engine_of "$1")" "$3" -X "$2" -H 'Content-Type: application/json' ${4:+-d "$4"}; }
 
-# join HOST MANAGER TOKEN: lets an engine join a swarm.
+# join HOST MANAGER TOKEN: joins an engine to a swarm.
 join() {
   api "$1" POST /swarm/join "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"$network.$1\",\"RemoteAddrs\":[\"$2\"],\"JoinToken\":\"$3\"}" ||
     die "the engine of host-$1 did not join"
 }
 
-# start_load RATE ADDRESS...: requests a page all the time.
+# start_load RATE ADDRESS...: requests a page continuously.
 start_load() {
-  # The client may start late, and the line "running" of an earlier one must not count.
+  # The client may be slow to start, so clear any "running" line left by the previous one.
   : >"$state/load"
   artifacts/bin/Load/release/Load mesh "$@" >"$state/load" 2>&1 &
   loader=$!
@@ -85,7 +86,7 @@ stop_load() {
 
 finds() { in_container "$1" "$(container_of "$1" "$2")" ping -c 3 -W 5 "$3" | grep -q ' 0% packet loss'; }
 
-start_manager() { # ARGUMENT...: our manager runs beside the hosts and runs no tasks
+start_manager() { # ARGUMENT...: our manager runs outside the hosts and takes no tasks
   executor=process
   export SWARM_SOCKET="$state/node-9/swarm.sock"
   start_node node-9 --listen-control-api "$SWARM_SOCKET" --listen-remote-api "$remote" "$@"
@@ -127,7 +128,7 @@ test_workers() {
   eventually "a container on a Docker worker reaches ours" finds 1 web ours
 }
 
-# measure TEXT SERVICE PATTERN: measures packets and data between the containers of a service on two hosts. The pattern selects the address.
+# measure TEXT SERVICE PATTERN: measures latency and throughput between a service's containers on two hosts. PATTERN selects the address.
 measure() {
   local first second address latency speed bytes=$((640 * 65536))
   first=$(container_of 1 "$2") second=$(container_of 2 "$2")
@@ -135,7 +136,7 @@ measure() {
   [ -n "$address" ] || die "the container on host-2 has no address in the network"
   latency=$(in_container 1 "$first" ping -c 50 -i 0.1 -q "$address" | awk -F/ '/round-trip/ { print $4 }')
   in_container 2 "$second" sh -c 'nc -l -p 5001 >/dev/null' &
-  # The first attempts fail until the other side listens.
+  # Retry until the other side is listening.
   speed=$(in_container 1 "$first" sh -c "while start=\$(cat /proc/uptime); ! dd if=/dev/zero bs=64k count=640 2>/dev/null | nc $address 5001; do sleep 1; done; echo at \$start; echo at \$(cat /proc/uptime)" | awk -v bytes=$bytes '$1 == "at" { if (start) print int(bytes * 8 / 1000000 / ($2 - start)); start = $2 }')
   wait $!
   [ -n "$latency" ] && [ -n "$speed" ] || die "the containers do not reach each other"
@@ -147,7 +148,7 @@ both_run() { [ -n "$(container_of 1 "$1")" ] && [ -n "$(container_of 2 "$1")" ];
 # Both sides of an encrypted network must have sent encrypted packets.
 is_encrypted() { [ "$(on_host "$1" ip -s xfrm state | grep -cE '^[[:space:]]+[0-9]+\(bytes\), [1-9][0-9]+\(packets\)')" -ge 2 ]; }
 
-# measure_ours SERVICE TEXT SUBNET [ARGUMENT...]: creates a network and a service, and measures between its containers.
+# measure_ours SERVICE TEXT SUBNET [ARGUMENT...]: creates a network and a service, and measures traffic between its containers.
 measure_ours() {
   ctl network create "$1" --subnet "10.$3.0.0/24" "${@:4}" || die "the network was not created"
   ctl service create --detach --name "$1" --mode global --image swarm-test:latest --no-resolve-image --network "$1" \
@@ -206,12 +207,12 @@ test_takeover() {
   start_load 2 "$network.1:30000" "$network.2:30000"
   start_manager --join-addr "$network.1:2377" --join-token "$(api 1 GET /swarm | jq -r .JoinTokens.Manager)"
   eventually "the swarm has three nodes" nodes_ready 3
-  # Our manager can already be the leader, because a slow start of a program can cause an election.
+  # Our manager may already be the leader, because a slow process startup can trigger an election.
   node=$(api 1 GET /nodes | jq -r '.[] | select(.Description.Hostname == "host-1") | "\(.ID)/update?version=\(.Version.Index)"')
   api 1 POST "/nodes/$node" '{"Role":"worker","Availability":"active"}' || die "the Docker manager was not demoted"
   eventually "our manager leads alone" leads_alone
   eventually "all nodes are READY" nodes_ready 3
-  sleep 60 # Workers that lost their manager would restart their tasks in this time.
+  sleep 60 # Long enough for workers that lost their manager to restart their tasks.
   stop_load || die "requests failed during the takeover"
   [ "$(running 1 2)" = "$before" ] || die "containers were restarted"
   ctl service ls

@@ -1,18 +1,19 @@
 #!/usr/bin/env bash
-# Sends damaged inputs to code that reads them. The exit code is 0 if no input breaks a rule.
-# usage: eng/checks/fuzz.sh NAME [MINUTES | FILE]      coverage-guided, with AFL++ and SharpFuzz (default: 10 minutes). With a FILE, it checks only this input
+# Fuzzes input handling with malformed data. The exit code is 0 if no input violates an invariant.
+# usage: eng/checks/fuzz.sh NAME [MINUTES | FILE]      coverage-guided, with AFL++ and SharpFuzz (default: 10 minutes). Pass a FILE to
+#                                                      replay only that input
 #
-#   gateway        a forwarded request stays below the path of its route
-#   joining        the calls for the first start and for joining never admit a stranger, and never fail internally
-#   certificates   the validation of a chain never throws, and accepts no forged certificate
-#   links          no bytes crash a link, let a worker call a forbidden method, or leave a call open
-#   hpack          the control socket rejects frames of HTTP/2, or rewrites their headers correctly
-#   compose        a Compose file gives a stack or an error for the user
+#   gateway        a forwarded request never escapes its route's path
+#   joining        bootstrap and join calls never admit an unauthenticated peer or fail with an internal error
+#   certificates   chain validation never throws or accepts a forged certificate
+#   links          no input can crash a link, let a worker call a forbidden method, or leave a call open
+#   hpack          the control socket either rejects HTTP/2 frames or rewrites their headers correctly
+#   compose        a Compose file produces either a stack or a user-facing error
 #
-# usage: eng/checks/fuzz.sh NAME [INPUTS]              random, from seeds (default: 10,000,000 inputs). The test prints the bytes and the seed of a failure
+# usage: eng/checks/fuzz.sh NAME [INPUTS]              seeded random inputs (default: 10,000,000). A failure prints its bytes and seed
 #
 #   dns            the DNS server must not crash, allocate memory or send a malformed response
-#   netlink        the code that reads messages of the kernel must not crash
+#   netlink        the kernel message parser must not crash
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh

@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
 # Runs the network tests that need IPVS under a separate kernel that has it. ./test.sh --smoke and --all use this script.
 # usage: eng/checks/kernel-tests.sh [--own-kernel] [--no-build] [ARGUMENT...]
-# The test program receives the arguments, for example --filter-class '*DrainTests'. Without --filter-trait, the tests of all levels run.
-# Debian's User-Mode Linux lacks the parts of nftables that keep the addresses of clients. --own-kernel uses a kernel that has them, too. The first run
-# builds it from Debian's linux-source-6.1 into ~/.cache/swarm-kernel-lab.
+# Arguments are passed to the test program, for example --filter-class '*DrainTests'. Without --filter-trait, all suites run.
+# Debian's User-Mode Linux lacks the nftables features that preserve client addresses. --own-kernel uses a kernel that includes them, which
+# the first run builds from Debian's linux-source-6.1 into ~/.cache/swarm-kernel-lab.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
 help_if_requested "$@"
 need user-mode-linux linux.uml kmod modprobe iproute2 ip iptables iptables ipvsadm ipvsadm busybox-static busybox
 
-# Everything else is off. There are no modules and no debug information, so that the build is short.
+# Everything else is disabled, including modules and debug information, to keep the build short.
 kernel_options="64BIT CC_OPTIMIZE_FOR_SIZE BINFMT_ELF BINFMT_SCRIPT HOSTFS NULL_CHAN STDERR_CONSOLE HIGH_RES_TIMERS NO_HZ_IDLE SYSVIPC
   PROC_FS PROC_SYSCTL PROC_CHILDREN SYSFS TMPFS TMPFS_XATTR DEVTMPFS OVERLAY_FS INOTIFY_USER CGROUPS NAMESPACES UTS_NS IPC_NS PID_NS NET_NS SECCOMP
   NET PACKET UNIX INET IPV6 IP_ADVANCED_ROUTER IP_MULTIPLE_TABLES IPV6_MULTIPLE_TABLES NETDEVICES NET_CORE BRIDGE VETH VXLAN DUMMY
@@ -54,5 +54,5 @@ fi
 tests=artifacts/bin/Swarm.Kernel.Tests/release/Swarm.Kernel.Tests
 if [ "${1:-}" = --no-build ]; then shift; else build_with_dotnet tests/Swarm.Kernel.Tests; fi
 [[ " $* " == *" --filter-trait "* ]] || set -- --filter-trait 'Level=*' "$@"
-# One test redirects names with nftables, which this kernel does not have. It runs on the machine's own kernel, in Swarm.Networking.Tests.
+# One test redirects DNS queries with nftables, which this kernel lacks. Swarm.Networking.Tests runs it on the host kernel.
 exec eng/labs/kernel-lab.sh -m 2G -t 7200 -- "$tests" --filter-not-method '*.TaskWithADnsServerOfAnotherProgram_FindsTheNamesOfBoth' "$@"

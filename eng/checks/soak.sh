@@ -2,28 +2,31 @@
 # Runs a check that is too long or too large for ./test.sh. The exit code is 0 if the check succeeds. TMPDIR selects the disk.
 # usage: eng/checks/soak.sh NAME [ARGUMENT...]
 #
-#   raft [MINUTES]            writes entries of 1 MiB and snapshots to a log on disk at full speed. The use of memory and disk must stay constant, and no
-#                             proposal may wait long (default: 10 minutes)
+#   raft [MINUTES]            writes 1 MiB entries and snapshots to an on-disk log at full speed. Memory and disk usage must stay flat, and
+#                             no proposal may stall (default: 10 minutes)
 #   manager-kills [KILLS] [MANAGERS]
-#                             kills, stops and disconnects managers while clients write and read. Prints how long writes were impossible. No write may
-#                             be lost (default: 500 kills, 3 managers). Set SWARM_SEED to repeat the faults of an earlier run
-#   large-snapshot [GIB]      restarts a manager from a large snapshot. Its state must be the same. During the start, it may use 1.3 times the memory
-#                             that it needs afterwards (default: 3 GiB, which needs 10 GiB of disk space and 10 GiB of memory)
-#   many-tasks [TASKS]        starts processes as tasks on one worker. It must stay READY, and no task may be created twice (default: 2000 tasks)
+#                             kills, stops and disconnects managers while clients read and write, and reports write downtime. No write may
+#                             be lost (default: 500 kills, 3 managers). Set SWARM_SEED to replay an earlier run's faults
+#   large-snapshot [GIB]      restarts a manager from a large snapshot. Its state must be unchanged, and startup may use up to 1.3 times its
+#                             steady-state memory (default: 3 GiB, which needs 10 GiB of disk space and 10 GiB of memory)
+#   many-tasks [TASKS]        starts process tasks on one worker. The worker must stay READY, and no task may be created twice (default:
+#                             2000 tasks)
 #   strangers [SECONDS] [CLIENTS]
-#                             clients without a certificate send slow, large and unfinished requests to a manager. All nodes must stay READY, new nodes
-#                             must join, and the memory may grow by 50 MiB (default: 60 s, 500 clients). SWARM_WALKTHROUGH_ADDRESS selects the address
-#   year [SEED] [DAYS]        simulates 30 nodes, three of them managers, with failures, full disks, partitions, deployments, upgrades, scaling and
-#                             new certificates. It skips quiet hours. After each step, all work must run, and the state, the disks, the timers and
-#                             the memory must be within their limits (default: seed 1, 365 days). SWARM_YEAR_LOGS=1 prints the logs of a failed step
-#   tests [RUNS] [COMMAND...] runs a command while four processes keep the CPUs busy. A test that depends on the speed of the machine fails here
+#                             clients without a certificate send slow, large and incomplete requests to a manager. All nodes must stay
+#                             READY, new nodes must be able to join, and memory may grow by at most 50 MiB (default: 60 s, 500 clients).
+#                             SWARM_WALKTHROUGH_ADDRESS sets the address
+#   year [SEED] [DAYS]        simulates 30 nodes, including three managers, through failures, full disks, partitions, deployments, upgrades,
+#                             scaling and certificate rotation, skipping idle hours. After each step, all work must be running, and state,
+#                             disk usage, timers and memory must be within limits (default: seed 1, 365 days). SWARM_YEAR_LOGS=1 prints the
+#                             logs of a failed step
+#   tests [RUNS] [COMMAND...] runs a command while four processes keep the CPUs busy, to expose timing-dependent tests
 #                             (default: 3 runs of dotnet test)
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 . eng/lib/need.sh
 root=$PWD executor=process
 
-# start_manager: starts node-1 on the address $remote, and sets the token for workers.
+# start_manager: starts node-1 on $remote and stores the worker join token in $token.
 start_manager() {
   start_node node-1 --listen-control-api "$SWARM_SOCKET" --listen-remote-api "$remote"
   eventually "the manager responds" responds
@@ -74,7 +77,7 @@ soak_many_tasks() {
     sleep 1
   done
   took=$((SECONDS - start))
-  # A worker that was taken for dead shows up as additional tasks a little later.
+  # If the worker was presumed dead, extra tasks show up a little later.
   for _ in $(seq 20); do
     nodes_ready 2 || not_ready=$((not_ready + 1))
     lookups=$((lookups + 1))
@@ -90,7 +93,7 @@ soak_strangers() {
   ./run.sh --build && build_with_dotnet benchmarks/Load || exit 1
   . eng/lib/tour.sh
   must_be_free "$remote"
-  memory() { awk -v name="$1:" '$1 == name { print int($2 / 1024) }' "/proc/${pids[0]}/status"; } # VmRSS: now, VmHWM: the maximum; in MiB
+  memory() { awk -v name="$1:" '$1 == name { print int($2 / 1024) }' "/proc/${pids[0]}/status"; } # in MiB; VmRSS: current, VmHWM: peak
 
   say "Start a manager and two workers"
   start_manager
@@ -98,7 +101,7 @@ soak_strangers() {
   eventually "all nodes are READY" nodes_ready 3
 
   say "Let $clients clients send requests for $seconds s"
-  # A manager that has just started has not compiled its code yet.
+  # Warm up the manager, which has not JIT-compiled its code yet.
   "$program" anonymous "$remote" 4 20 ordinary || die "the ordinary clients failed"
   before=$(memory VmRSS) nodes=3 checks=0 joining=
   "$program" anonymous "$remote" "$clients" "$seconds" &

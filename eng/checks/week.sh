@@ -1,17 +1,17 @@
 #!/usr/bin/env bash
-# The week of an operator: three managers and three workers, each with its own Docker Engine, run a shop with PostgreSQL and HTTPS under constant load.
-# After each step, all services run, all ports and gateways respond, the database has all its rows, and no task has restarted on a machine that the step did
-# not touch. Needs root. Several weeks can run at the same time.
+# A week in the life of an operator: three managers and three workers, each with its own Docker Engine, run a shop with PostgreSQL and HTTPS
+# under constant load. After each step, all services must be running, all ports and gateways must respond, the database must have all its
+# rows, and no task may have restarted on a machine that the step did not touch. Requires root. Concurrent runs are supported.
 #
 #   eng/checks/week.sh             all steps
-#   eng/checks/week.sh --short     some steps, on four machines; ./test.sh --all OperatorsWeek runs them
+#   eng/checks/week.sh --short     a subset of the steps on four machines, as run by ./test.sh --all OperatorsWeek
 #   eng/checks/week.sh STEP...     only these steps; --list prints their names
-#   eng/checks/week.sh normal_hour an hour of releases and drains, in which no alert may fire; this step is not part of the week
-#   eng/checks/week.sh cut_off     a gateway loses all other nodes, and restarts; this step is not part of the week either
-#   --keep                  after an error, the cluster runs until you press Ctrl-C
-#   --no-compile            uses the programs of the last build
+#   eng/checks/week.sh normal_hour an hour of releases and drains, during which no alert may fire; not run by default
+#   eng/checks/week.sh cut_off     a gateway is partitioned from all other nodes, then restarts; not run by default
+#   --keep                  after an error, keeps the cluster running until you press Ctrl-C
+#   --no-compile            uses the binaries from the last build
 #
-# In planned steps, no request fails. After a machine dies, requests to the other machines fail for at most 20 s.
+# No request may fail during planned maintenance. After a machine dies, requests to the other machines may fail for at most 20 s.
 set -uo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 cd "$root" || exit 1
@@ -45,7 +45,7 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
     if [ $compile = yes ]; then
       ./run.sh --build && build_with_dotnet benchmarks/Load || exit 1
     else
-      ./run.sh --build --no-compile || exit 1 # creates the folder bin
+      ./run.sh --build --no-compile || exit 1 # creates the bin folder
     fi
     [ "${steps[0]}" != upgrade ] || "$root/eng/labs/previous-build.sh" >/dev/null || exit 1
     web_server "$root"
@@ -55,7 +55,7 @@ fi
 own_network "$@"
 . "$root/eng/lib/tour.sh"
 ports=(30000 30001 30002)
-grace=${SWARM_WEEK_GRACE:-20} # how long requests may fail after a machine died, in seconds
+grace=${SWARM_WEEK_GRACE:-20} # how long requests may fail after a machine dies, in seconds
 rate=${SWARM_WEEK_RATE:-20}   # requests per second to the published ports. The gateways get half as many
 gateways=(1 2 "$machines")
 clock=+0 services=10 rows=0 has_site=no loaders=()
@@ -69,32 +69,32 @@ leave() {
 
 engine_folder() { local socket; socket=$(engine_of "$1"); dirname "${socket#unix://}"; }
 
-# on_machine MACHINE COMMAND...: runs a command on a machine, with its processes, files in memory and network.
+# on_machine MACHINE COMMAND...: runs a command in a machine's namespaces, with access to its processes, tmpfs mounts and network.
 on_machine() { nsenter --target "$(cat "$(engine_folder "$1")/holder.pid")" --mount --uts --ipc --net --pid "${@:2}"; }
 
 is_gateway() { [[ " ${gateways[*]} " == *" $1 "* ]]; }
 
-# load_postgres MACHINE...: the first call makes the image, for which it needs the network of this machine.
+# load_postgres MACHINE...: the first call builds the image, which requires the host network.
 load_postgres() {
   local n endpoints=()
   for n in "$@"; do endpoints+=("$(engine_of "$n")"); done
   nsenter --net=/proc/self/fd/5 "$root/eng/labs/images.sh" --only postgres "${endpoints[@]}" || die "the machines $* have no image of PostgreSQL"
 }
 
-# swarmd of another time or version: clock changes the time of new nodes, and program-MACHINE contains the path of another program.
-# start_swarmd MACHINE [ARGUMENT...]: starts the node of a machine with the options of its file, as the Debian package does.
+# To fake the time for newly started nodes, set $clock. To run another swarmd version, write its path to the program-MACHINE file.
+# start_swarmd MACHINE [ARGUMENT...]: starts a machine's node from its options file, as the Debian package does.
 start_swarmd() {
   local program="$swarmd --keep-tasks"
   ! is_gateway "$1" || program="$root/eng/labs/fd-store.py $program --gateway"
   [ ! -e "$state/program-$1" ] || program=$(cat "$state/program-$1")
-  # Without the two variables, each timed wait ends at once, and the node uses all processors.
+  # Without these two variables, every timed wait returns immediately and the node saturates all CPUs.
   [ "$clock" = +0 ] || program="env FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 faketime -m -f $clock $program"
   # shellcheck disable=SC2086 # The variable contains the program and its first arguments.
   on_machine "$1" $program "@$state/options-$1" "${@:2}" >>"$state/node-$1.log" 2>&1 &
   pids[$1 - 1]=$!
 }
 
-# stop_swarmd MACHINE [SIGNAL]: ends the node of a machine. Its tasks continue.
+# stop_swarmd MACHINE [SIGNAL]: stops a machine's node. Its tasks keep running.
 stop_swarmd() {
   local pid=${pids[$1 - 1]}
   pids[$1 - 1]=
@@ -102,7 +102,7 @@ stop_swarmd() {
   { wait "$pid"; } 2>/dev/null
 }
 
-# power_off MACHINE: ends everything on a machine at once. Only its disks remain.
+# power_off MACHINE: kills everything on a machine at once. Only its disks survive.
 power_off() {
   local pid=${pids[$1 - 1]}
   pids[$1 - 1]=
@@ -112,7 +112,7 @@ power_off() {
 
 start_engine() { engine_command "$1" start || die "the engine of machine $1 did not start"; }
 
-# replace_disk MACHINE: gives a machine without power an empty disk. An engine without images gets them from a registry; here, the image is imported.
+# replace_disk MACHINE: gives a powered-off machine an empty disk. Importing the image stands in for a registry pull.
 replace_disk() {
   rm -rf "$state/disk-$1" "$(engine_folder "$1")/data/"*
   start_engine "$1"
@@ -120,10 +120,10 @@ replace_disk() {
   engine_image "$(engine_of "$1")" swarm-test latest "$state/image" || die "machine $1 has no image"
 }
 
-# ask MACHINE: the next commands of swarmctl ask this manager.
+# ask MACHINE: points subsequent swarmctl commands at this manager.
 ask() { export SWARM_SOCKET=$state/manager-$1.sock; }
 
-# configure MACHINE: writes the options of a node. With the addresses of all managers, a machine that lost its disk joins again.
+# configure MACHINE: writes a node's options file. It lists every manager, so that a machine can rejoin after losing its disk.
 configure() {
   local token=$worker_token managers=$network.1:4242,$network.2:4242,$network.3:4242
   [ "$1" -gt 3 ] || token=$manager_token
@@ -136,7 +136,7 @@ configure() {
   } >"$state/options-$1"
 }
 
-# create_cluster FIRST: creates a cluster on one machine, and lets all others join.
+# create_cluster FIRST: creates a cluster on one machine and joins the others to it.
 create_cluster() {
   local n
   manager_token='' worker_token=''
@@ -165,17 +165,17 @@ responds_on() { curl -sf --max-time 10 -o /dev/null "http://$network.$1:$2/"; }
 machines_of() { tasks | awk -v service="$1." 'index($2, service) == 1 { print substr($3, 6) }'; }
 has_stopped() { ctl service ls | grep -E " $1 .* 0/[0-9]"; }
 
-# visit MACHINE URL [ARGUMENT...]: requests a page with HTTPS through the gateway of a machine.
+# visit MACHINE URL [ARGUMENT...]: requests a page over HTTPS through a machine's gateway.
 visit() { curl -sSf --max-time 70 -o /dev/null --noproxy '*' --cacert "$state/site.crt" --connect-to "::$network.$1:" "https://$2" "${@:3}"; }
 
-# in_database PROGRAM [ARGUMENT...]: runs a client of PostgreSQL in its container, on the machine that the last check has found.
+# in_database PROGRAM [ARGUMENT...]: runs a PostgreSQL client in the database container, on the machine where the last check found it.
 in_database() {
   docker -H "$(engine_of "$database")" exec -i -e PGPASSWORD=secret "$(container_of "$database" shop_database)" "$1" -h 127.0.0.1 "${@:2}"
 }
 sql() { in_database psql -qAt -v ON_ERROR_STOP=1; }
 database_responds() { database=$(machines_of shop_database) && sql <<<'select 1'; }
 
-# count_rows: adds ten rows, and checks that the database has those of all earlier steps.
+# count_rows: adds ten rows and checks that the rows from all earlier steps are still there.
 count_rows() {
   local found
   eventually "the database responds after: $step" database_responds
@@ -183,7 +183,7 @@ count_rows() {
   [ "$found" = $((rows += 10)) ] || die "$step: the database on machine $database has ${found:-no} rows instead of $rows"
 }
 
-# check_requests: checks all periods in which no request may fail. A request that gets no response fails long after its step.
+# check_requests: rechecks every period in which no request may fail, because an unanswered request times out long after its step.
 check_requests() {
   local bad
   bad=$(awk 'NR == FNR { from[NR] = $1; to[NR] = $2; server[NR] = $3; sub(/^[^ ]* [^ ]* [^ ]* /, ""); title[NR] = $0; next }
@@ -193,23 +193,23 @@ check_requests() {
 
 # start_load NAME RATE IP:PORT...
 start_load() {
-  # The client may start late, and the line "running" of an earlier one must not count.
+  # The client may be slow to start, so clear any "running" line left by the previous one.
   : >"$state/load-$1"
   SWARM_MESH_LOG=$state/failures-$1 "$root/artifacts/bin/Load/release/Load" mesh "${@:2}" >"$state/load-$1" 2>&1 &
   loaders+=($!)
   eventually "the first request gets its page" grep -q running "$state/load-$1"
 }
 
-# begin TITLE: starts a step. It remembers the running tasks.
+# begin TITLE: starts a step and records which tasks are running.
 begin() {
   say "$1"
   step=$1 began=$(now) died=
   tasks | sort >"$state/before"
 }
 
-# check [MACHINE...] [SERVICE...]: checks everything at the end of a step. The arguments are the machines and services that the step touched.
+# check [MACHINE...] [SERVICE...]: checks everything after a step. The arguments are the machines and services that the step touched.
 check() {
-  # The report stops by itself.
+  # The report service scales to zero on its own.
   local n port touched=" $* site_report " task node ready since until
   eventually "all services run after: $step" all_run
   for n in $(seq "$machines"); do
@@ -232,7 +232,7 @@ check() {
     for port in "${ports[@]}" 443; do echo "$since $until $network.$n:$port $step" >>"$state/periods"; done
   done
   check_requests
-  # After a fault, an alert is correct. The number of elections is that of the last hour.
+  # Alerts are expected after a fault. The election alert lingers, because it counts elections over the last hour.
   [ -z "$died" ] || faults=yes
   [ -n "$died" ] || ! grep -o '"alertname":"[A-Za-z]*"[^}]*}[^}]*}[^}]*"firing"' <<<"$(curl -s http://127.0.0.1:9090/api/v1/alerts)" |
     { [ -z "${faults:-}" ] && cat || grep -v SwarmLeaderChangesOften; } || die "$step: there is an alert, although everything works"
@@ -242,15 +242,15 @@ check() {
 
 # ---- steps
 
-# back MACHINE: waits until the node of a machine works again.
+# back MACHINE: waits until a machine's node is READY again.
 back() { eventually "node-$1 is back" is_ready "$1"; }
 has_no_task() { ! tasks | grep " node-$1$"; }
-has_no_old_task() { # MACHINE: none of the tasks that it had before this step counts as running
+has_no_old_task() { # MACHINE: none of its tasks from before this step is still reported as running
   local running
   running=$(ctl task ls --all | awk '$4 == "RUNNING" { print $1 }') &&
     ! awk -v node="node-$1" '$3 == node { print $1 }' "$state/before" | grep -Fx "$running"
 }
-is_renewed() { # MACHINE: its certificate is valid in 120 days
+is_renewed() { # MACHINE: its certificate will still be valid in 120 days
   local last
   last=$(grep -o "renewed the certificate .*" "$state/node-$1.log" | tail -n 1)
   [[ "${last##*valid until }" > "$(date -d +120days +%F)" ]]
@@ -261,12 +261,12 @@ has_passed() { [ "$EPOCHSECONDS" -gt "$1" ]; }
 allow_gateway() { ctl node update "node-$machines" --label-add swarm.gateway=true || die "the label was not set"; }
 update() { attend service update "$@" --wait --wait-timeout "${limit}s"; }
 
-# The previous version has no gateways. So the site is a stack of its own, which follows the upgrade.
+# The previous version has no gateways, so the site is a separate stack that is deployed after the upgrade.
 publish_site() {
   local n servers=()
   say "Publish the site with HTTPS"
   allow_gateway
-  # The certificate must be valid for all wrong clocks.
+  # The certificate must be valid at every clock offset that the steps use.
   faketime -f -1d openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 999 -subj /CN=shop \
     -addext 'subjectAltName=DNS:*.shop.example' -keyout "$state/site.pem" -out "$state/site.crt" 2>/dev/null &&
     cat "$state/site.crt" >>"$state/site.pem" && ctl secret create site "$state/site.pem" || die "the site has no certificate"
@@ -301,17 +301,17 @@ TEXT
     eventually "the gateway of machine $n responds" visit "$n" www.shop.example
     servers+=("$network.$n:443")
   done
-  # While swarmd restarts, the requests wait.
+  # Requests queue up while swarmd restarts.
   SSL_CERT_FILE=$state/site.crt SWARM_MESH_HTTPS=www.shop.example SWARM_MESH_LIMIT=30 start_load https $((rate / 2)) "${servers[@]}"
 }
 
 step_upgrade() {
   local n
-  # The previous version does not announce a restart. So the managers must wait longer for the nodes.
+  # The previous version does not announce restarts, so the managers need a longer heartbeat timeout.
   ctl cluster update default --heartbeatperiod 20s || die "the cluster was not updated"
   for n in $(seq "$machines"); do
     begin "Upgrade machine $n"
-    # The previous version ends its tasks if it does not end at once.
+    # The previous version stops its tasks during a graceful shutdown, so kill it.
     stop_swarmd "$n" KILL
     rm -f "$state/program-$n"
     configure "$n"
@@ -335,7 +335,7 @@ step_bad_image() {
   check shop_web
 }
 
-# has_new_containers COUNT: asks the engines how many containers of the site have the last version.
+# has_new_containers COUNT: checks that the engines are running exactly COUNT site containers with the latest version.
 has_new_containers() {
   local n
   [ "$(for n in $(seq "$machines"); do docker -H "$(engine_of "$n")" ps -q --filter "label=version=$version"; done | wc -l)" = "$1" ]
@@ -403,7 +403,7 @@ step_database_crash() {
   check shop_database
 }
 
-# The package only replaces the files, and restarts the service. The previous version has no gateway, so the program stays the same here.
+# A package upgrade only replaces files and restarts the service. The previous version has no gateway, so this restarts the same binary.
 step_upgrade_gateways() {
   local n upload
   for n in "${gateways[@]}"; do
@@ -447,7 +447,7 @@ step_normal_hour() {
     step_drain
     sleep 120
   done
-  # The checks of the steps miss an alert that ends before them.
+  # The per-step checks miss alerts that have already resolved.
   fired=$(curl -sf http://127.0.0.1:9090/api/v1/query --data-urlencode "query=last_over_time(ALERTS{alertstate='firing'}[$((SECONDS - start))s])")
   [[ $fired == *'"result":[]'* ]] || die "an alert fired during normal work: $fired"
   say "No alert fired in $(((SECONDS - start) / 60)) minutes"
@@ -522,7 +522,7 @@ step_wrong_clock() {
   done
 }
 
-# start_machine MACHINE ORDER: starts a machine without power.
+# start_machine MACHINE ORDER: boots a powered-off machine.
 start_machine() {
   case "$2" in
     engine-first) start_engine "$1"; start_swarmd "$1" ;;
@@ -531,7 +531,7 @@ start_machine() {
   esac
 }
 
-# One manager and one worker start in each order.
+# Each startup order is tested on one manager and one worker.
 step_reboot() {
   local n orders=(together engine-first swarmd-first) last=3
   [ $all = no ] || last=$machines
@@ -542,7 +542,7 @@ step_reboot() {
     power_off "$n"
     start_machine "$n" "${orders[n % 3]}"
     back "$n"
-    # A node is READY before its engine has responded. Until then, its dead tasks can count as running, and get connections.
+    # A node is READY before its engine responds. Until then, its dead tasks may be reported as running and receive connections.
     eventually "node-$n has reported the end of its tasks" has_no_old_task "$n"
     check "$n"
   done
@@ -576,7 +576,7 @@ step_expired_certificate() {
       start_swarmd "$n"
       back "$n"
     done
-    # A manager with the old time can still have signed a certificate. The node then renews it again.
+    # A manager that was still on the old clock may have signed a certificate, in which case the node renews it again.
     for n in $(seq $((machines - 1))); do eventually "node-$n has a certificate for the next weeks" is_renewed "$n"; done
   done
   start_swarmd "$machines"
@@ -584,7 +584,7 @@ step_expired_certificate() {
   check "$machines"
 }
 
-# restore_cluster PREPARE: all managers are lost. PREPARE MACHINE changes each machine before it starts again.
+# restore_cluster PREPARE: recovers from the loss of all managers. Calls PREPARE MACHINE for each machine before restarting it.
 restore_cluster() {
   local n
   rm -f "$state/backup"
@@ -688,7 +688,7 @@ done
 SWARM_MESH_LIMIT=10 start_load ports "$rate" "${servers[@]}"
 [ "${steps[0]}" = upgrade ] || publish_site
 
-# The alerts of docs/guides/monitoring.md watch the shop.
+# Monitor the shop with the alerts from docs/guides/monitoring.md.
 cat >"$state/prometheus.yml" <<TEXT
 rule_files: ["$root/docs/prometheus-alerts.yml"]
 global: { scrape_interval: 5s, evaluation_interval: 5s }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The demonstration of run.sh --docker-cli: the docker command controls a cluster of two hosts. Each host has its own Docker Engine and node.
+# The run.sh --docker-cli demo: the Docker CLI controls a two-host cluster. Each host has its own Docker Engine and node.
 # Argument 1: yes = stop everything after the last step.
 set -uo pipefail
 once=${1:-no} executor=docker
@@ -18,7 +18,7 @@ show() {
   eval "$1" || die "this command failed: $1"
 }
 
-# start_api HOST: starts a node that belongs to no cluster, with Docker's API on a socket.
+# start_api HOST: starts a node that has not joined a cluster and serves the Docker API on a socket.
 start_api() {
   start_node_on "$1" --idle --docker-api "unix://$state/host-$1.sock" --listen-control-api "$state/node-$1/swarm.sock"
   eventually "the API of host-$1 responds" docker -H "unix://$state/host-$1.sock" version

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The demonstration of run.sh --managers. Argument 1: yes = stop the cluster after the last step. Argument 2: the number of managers.
+# The run.sh --managers demo. Argument 1: yes = stop the cluster after the last step. Argument 2: the number of managers.
 set -uo pipefail
 once=${1:-no} managers=${2:-3} workers=2 executor=process
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -37,7 +37,7 @@ attend service create --name web --runtime process --command "$replica" --replic
 progress 6/6
 
 say "Update the service: one replica after the other gets VERSION=2"
-updated() { # COUNT: checks that this number of running tasks has the new version
+updated() { # COUNT: checks that at least COUNT running tasks have the new version
   local id n=0
   for id in $(running_tasks); do ctl task inspect "$id" | grep -q 'VERSION=2' && n=$((n + 1)); done
   [ "$n" -ge "$1" ]

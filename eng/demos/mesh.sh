@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The demonstration of run.sh --mesh: three hosts, each with its own Docker Engine and node. Argument 1: yes = stop everything after the last step.
+# The run.sh --mesh demo: three hosts, each with its own Docker Engine and node. Argument 1: yes = stop everything after the last step.
 #   SWARM_MESH_RATE       new connections per second during the update (default: a quarter of what this machine sustains, at most 128)
 #   SWARM_MESH_HOSTS      number of hosts (default: 3)
 #   SWARM_MESH_LIMIT      request timeout in seconds (default: 2)
@@ -23,12 +23,13 @@ leave() {
   stop_engines
 }
 
-# launch_load RATE: lets a client request the page from all hosts, RATE times per second, each time with a new connection.
+# launch_load RATE: starts a client that requests the page from all hosts, RATE times per second, with a new connection per request.
 launch_load() {
-  # The client may start late, and the line "running" of an earlier one must not count.
+  # The client may be slow to start, so clear any "running" line left by the previous one.
   : >"$state/load"
-  # The client stands in for users on other machines, so it must not queue for a CPU behind the cluster. When starved, it times out responses
-  # that have already arrived, then sends its whole backlog at once. Linux shares CPU time by session or by priority, depending on the setup.
+  # The client stands in for users on other machines, so it must not queue for a CPU behind the cluster. When starved, it times out
+  # responses that have already arrived, then sends its whole backlog at once. Linux shares CPU time by session or by priority, depending on
+  # the setup.
   setsid nice -n -15 dotnet exec --runtimeconfig "$load/generator.runtimeconfig.json" "$load/Load.dll" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
   loader=$!
 }
@@ -69,14 +70,14 @@ sustains() {
   stop_load >/dev/null
 }
 
-ask_replicas() { # SERVER: requests the client's address from each replica. A host selects the replicas in turn.
+ask_replicas() { # SERVER: asks each replica which client address it sees. Hosts pick replicas round-robin.
   seen=$(curl -sf --max-time 60 -H 'Connection: close' "http://$1/cgi-bin/client?[1-$((2 * hosts))]" | sed -E 's/\[::ffff:(.*)\]/\1/' | sort -u)
   [ "$(grep -c ' saw ' <<<"$seen")" -ge $((2 * hosts)) ]
 }
 
 no_containers() { for n in $(seq "$hosts"); do [ -z "$(container_of "$n" web)" ] || return 1; done; }
 
-look_up() { # NAME: finds the address of a name in a container
+look_up() { # NAME: resolves a name from inside a container
   address=$(in_container 1 "$(container_of 1 web)" nslookup "$1" | awk '/^Name:/ { named = 1 } named && /^Address/ { sub(/^[^:]*: */, ""); print $1; exit }')
   [ -n "$address" ]
 }
@@ -93,7 +94,7 @@ ctl node ls
 
 say "Create a network, and a service with $((2 * hosts)) replicas that publishes port 30000"
 ctl network create front --attachable || die "the network was not created"
-# A new container gets connections only after its health check succeeded. Without this check, it could get them before its server listens.
+# A new container gets connections only after its health check passes. Without one, they could arrive before the server is listening.
 attend service create --name web --image swarm-test:latest --no-resolve-image --args web --replicas $((2 * hosts)) --network front --publish 30000:80 \
   --env STOP_DELAY=1 --env CLIENT_PAGE=1 --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 3s --update-parallelism 2 \
   --wait --wait-timeout "${limit}s" || die "the service did not start"
@@ -152,7 +153,7 @@ if [ "$once" = yes ]; then
   exit 0
 fi
 
-# Connects the machine itself with the bridge. The link disappears with the namespace of this script.
+# Connect the real machine to the bridge. The link is removed along with this script's namespace.
 machine=(nsenter --net=/proc/self/fd/5)
 "${machine[@]}" ip link add swarm-mesh type veth peer name machine netns $$ && ip link set machine master switch up &&
   "${machine[@]}" ip addr add "$network.253/24" dev swarm-mesh && "${machine[@]}" ip link set swarm-mesh up ||

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The demonstration of run.sh. Argument 1: yes = stop the cluster after the last step. Argument 2: the executor, process or docker.
+# The default run.sh demo. Argument 1: yes = stop the cluster after the last step. Argument 2: the executor, process or docker.
 set -uo pipefail
 once=${1:-no} executor=${2:-process}
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -8,7 +8,7 @@ help_if_requested "$@"
 . "$root/eng/lib/tour.sh"
 leave() { [ "$executor" = process ] || leave_engine; }
 
-# The functions for replicas that are processes, and for replicas that are containers.
+# Executor-specific helpers for process and container replicas.
 case "$executor" in
   process)
     work=(--runtime process --command "$replica")
@@ -35,7 +35,7 @@ case "$executor" in
         grep -oE '"Id":"[0-9a-f]{64}"' | cut -d'"' -f4
     }
     # The request runs inside the container, because the engine may be on another machine.
-    # The wget of Debian 12 crashes with -T.
+    # Debian 12's wget crashes with -T.
     page_of() { # TASK
       local id run
       id=$(containers label "com.docker.swarm.task.id=$1" | head -n 1)
@@ -65,7 +65,7 @@ case "$executor" in
     ;;
 esac
 
-fetch_all() { # writes one line for each replica to the file pages
+fetch_all() { # writes one line per replica to $state/pages
   local id page
   for id in $(running_tasks); do
     page=$(page_of "$id") || return 1

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Takes the pictures of the dashboard for the documents: of an application and of simulated clusters, in a real browser. Run it after changes of the page.
+# Takes the dashboard screenshots for the documentation in a real browser, using an application and simulated clusters. Run it after
+# changing the dashboard.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records ./run.sh --embedded as an animated picture for the README. Pauses are shortened to two seconds. Run it after changes of the output.
+# Records ./run.sh --embedded as an animation for the README, with pauses capped at two seconds. Run it when the output changes.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
@@ -8,7 +8,7 @@ need_dotnet
 need termtosvg termtosvg
 build_with_dotnet benchmarks/Load
 rm -f artifacts/embedded.passed
-# The recording would stop at the end of its input. This pipe has no end.
+# The recorder stops at EOF, so give it a pipe that never closes.
 exec 3<> <(:)
 termtosvg artifacts/embedded.svg --screen-geometry 140x14 --max-frame-duration 2000 --loop-delay 20000 --template base16_default_dark \
   --command "bash -c 'echo \\$ ./run.sh --embedded; ./run.sh --embedded --once --no-compile && touch artifacts/embedded.passed'" <&3

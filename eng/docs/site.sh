@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Builds the site in artifacts/site: all pages, a search, and the reference of the API. A warning or a broken link is an error.
-# usage: eng/docs/site.sh [--no-build] [--serve]      --serve then shows it at http://localhost:8080
-# Links to source files lead to RepositoryUrl. Without this setting, only their texts remain, and the paths of tests.
+# Builds the documentation site in artifacts/site, with search and the API reference. Warnings and broken links fail the build.
+# usage: eng/docs/site.sh [--no-build] [--serve]      --serve serves the result at http://localhost:8080
+# Source file links point to RepositoryUrl. If it is not set, they become plain text, followed by the file name for tests.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
@@ -23,7 +23,7 @@ rm -rf $source artifacts/site
 mkdir -p $source/assemblies
 git ls-files -z --cached --others --exclude-standard '*.md' docs ':!tests' ':!templates/swarm-app' | xargs -0 cp --parents -t $source
 cp -r eng/docs/site/* eng/release/package/icon.svg $source/
-# The output of this project has all packages, with their dependencies and their XML docs.
+# This project's output contains every package, with its dependencies and XML docs.
 cp artifacts/bin/Swarm.Architecture.Tests/release/*.{dll,xml} $source/assemblies/
 for project in src/*/README.md; do
   package=$(basename "$(dirname "$project")")
@@ -43,7 +43,7 @@ find . -name '*.md' -print0 | URL=${url%.git} xargs -0 perl -0777 -i -pe '
       : $file =~ m{tests/.*/(.+)} ? "$text (`$1`)"
       : $text
   }ge'
-# The index of the pages is also their menu.
+# The documentation index doubles as the navigation menu.
 (cd docs && awk '/^##+ / { level = substr($1, 2); print level, substr($0, length($1) + 2) } /^- \[/ { print level "#", substr($0, 3) }' README.md >toc.md)
 dotnet docfx docfx.json --warningsAsErrors --logLevel warning
 [ $serve = no ] || dotnet docfx serve ../site

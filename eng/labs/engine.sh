@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
-# Starts a private Docker Engine. It has its own data, socket, containerd, cgroups, processes, mounts and network. The script removes
-# all of them at the end. If the script is killed, the next run removes the remaining files. The engine has the image swarm-test:latest. Needs root.
-# This script decides which engine starts: the current one in artifacts/tools/docker, if test.sh has downloaded it. It stores images in containerd. With
-# SWARM_ENGINE=installed, or without the download, the engine of this machine starts.
+# Starts a private Docker Engine with its own data, socket, containerd, cgroups, processes, mounts and network, all of which are removed on
+# exit. If the script is killed, the next run removes the leftover files. The swarm-test:latest image is preloaded. Requires root.
+# If test.sh has downloaded a current engine to artifacts/tools/docker, the script runs that one, with the containerd image store.
+# Otherwise, or with SWARM_ENGINE=installed, it runs the engine installed on this machine.
 #
 #   eng/labs/engine.sh [--name NAME]   starts the engine, prints its DOCKER_HOST, and runs until you press Ctrl-C
 #   --live-restore                containers continue to run while the engine is stopped
 #   --data-size SIZE              stores the data in memory, with at most SIZE (for example 64m)
-#   --storage-driver DRIVER       the storage driver (default: overlay, or copies if overlay does not work). btrfs gets its own file system
-#   --runtimes                    registers the container runtime runsc (gVisor). Needs the current engine
-#   --label KEY=VALUE             a label of the engine
-#   --machine                     the engine has its own /run and /dev/shm, like a machine. Other programs of this machine start with `nsenter --all`
-#   --commanded                   reads the commands start, stop, kill, pause, resume and reset from standard input, one on each line. Responds to
-#                                 each with `ok` or `failed REASON`. The first line of the output is `root DIRECTORY`. Ends with its input.
-# The command reset does what the loss of power does: all processes end, and everything in memory disappears. Start the engine again after it.
+#   --storage-driver DRIVER       the storage driver (default: overlay, falling back to plain copies). btrfs gets its own file system
+#   --runtimes                    registers the runsc (gVisor) container runtime. Requires the current engine
+#   --label KEY=VALUE             sets an engine label
+#   --machine                     gives the engine its own /run and /dev/shm, like a machine. Use `nsenter --all` to run programs on it
+#   --commanded                   reads the commands start, stop, kill, pause, resume and reset from standard input, one per line, and
+#                                 answers each with `ok` or `failed REASON`. The first output line is `root DIRECTORY`. Exits at EOF.
+# The reset command simulates a power failure: all processes die and everything in memory is lost. Start the engine again afterward.
 set -uo pipefail
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$repository/eng/lib/need.sh"
@@ -53,7 +53,7 @@ if [ $runtimes = yes ]; then
     "runtimeArgs":["--network=host","--overlay2=none","--file-access=shared"]}}}'
 fi
 
-# ---- inside the namespaces. This is their first process: when it ends, the kernel kills all processes in them.
+# ---- inside the namespaces. This is their PID 1: when it exits, the kernel kills every process in them.
 
 ping_engine() { curl -sf --max-time 30 --unix-socket "$root/docker.sock" http://engine/_ping >/dev/null 2>&1; }
 
@@ -63,7 +63,7 @@ launch() { # DRIVER: starts the engine and waits until it responds
   [ -z "$label" ] || options+=(--label "$label")
   rm -f "$root/docker.pid" "$root/docker.sock"
   if [ -n "${KERNEL_LAB:-}" ]; then
-    # The engine waits only 15 s for the containerd that it starts. That is too short for the slow kernel of kernel-lab.sh.
+    # The engine waits only 15 s for its own containerd to start, which is not enough on the slow kernel in kernel-lab.sh.
     options+=(--containerd "$root/containerd.sock")
     if [ ! -S "$root/containerd.sock" ]; then
       printf 'version = 2\ndisabled_plugins = ["io.containerd.grpc.v1.cri"]\n' >"$root/containerd.toml"
@@ -75,7 +75,7 @@ launch() { # DRIVER: starts the engine and waits until it responds
       done
     fi
   fi
-  # Each container starts four short Go programs. Fewer garbage collections save a fifth of their time.
+  # Each container launches four short-lived Go programs. Collecting garbage less often cuts their run time by a fifth.
   GOGC=800 dockerd --data-root "$root/data" --exec-root "$root/exec" --pidfile "$root/docker.pid" --host "unix://$root/docker.sock" \
     --config-file "$root/daemon.json" --storage-driver "$1" --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "/$cgroup" \
     --iptables=false --ip6tables=false --ip-masq=false --bip 10.213.0.1/16 --shutdown-timeout 5 \
@@ -110,7 +110,7 @@ signal_engine() { [ -n "$engine" ] && kill "-$1" "$engine" || { echo "the engine
 # Checks that all threads have stopped. When the signal arrives, a thread on another CPU can still respond to a request.
 frozen() { ! cat "/proc/$engine/task/"*/stat | sed 's/.*) //' | grep -qv '^T'; }
 
-# reset: ends all processes except this one, and removes what the kernel has in memory for them. Only the address of the machine remains.
+# reset: kills every other process and clears the kernel state they left behind. Only the machine's address survives.
 reset() {
   local link path
   kill -KILL -1 2>/dev/null
@@ -131,7 +131,7 @@ reset() {
 
 inside() {
   engine='' cgroup=$(basename "$root")
-  # The current engine needs newer libraries than this machine has. So it sees its own files above those of /usr.
+  # The current engine needs newer libraries than this machine has, so overlay its files on /usr.
   [ -z "$current" ] || mount -t overlay -o "lowerdir=$current:/usr" overlay /usr || { echo "failed to mount the current engine"; exit 1; }
   hostname "$name"
   ip link set lo up
@@ -140,7 +140,7 @@ inside() {
     truncate -s 1G "$root/disk" && mkfs.btrfs -q "$root/disk" >/dev/null && mount -o loop "$root/disk" "$root/data" ||
       { echo "failed to create a btrfs disk"; exit 1; }
   fi
-  # This directory contains the id of the engine. Without its own directory, all engines of this machine would have the same id.
+  # This directory holds the engine ID. If it were shared, all engines on this machine would have the same ID.
   mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
   mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the directory of the engine"; exit 1; }
   [ $machine = no ] || { mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm; } || { echo "failed to mount /run or /dev/shm"; exit 1; }
@@ -169,7 +169,7 @@ fi
 
 # ---- outside
 
-take_away() { # ROOT: removes the cgroups and files of an engine after its last process has ended
+take_away() { # ROOT: removes an engine's cgroups and files once its last process has exited
   local cgroup end=$((SECONDS + 60))
   cgroup=$(basename "$1")
   while [ $SECONDS -lt $end ]; do
@@ -184,15 +184,15 @@ if [ "$(id -u)" != 0 ]; then echo "Error: only root can start a private Docker E
 need_engine || exit 1
 [ $runtimes = no ] || (cd "$repository" && need_runtimes) || exit 1
 [ "$driver" != btrfs ] || need_btrfs || exit 1
-# In its own session, the script can still clean up when somebody kills the session of the tests.
+# Run in a separate session, so that cleanup still happens if the test session is killed.
 if [ $commanded = yes ] && [ "$(ps -o sid= -p $$ | tr -d ' ')" != $$ ]; then exec setsid --wait "$0" "${all[@]}"; fi
 
-# Removes the files of killed runs. If another run uses a directory, it holds the lock.
+# Remove files left by killed runs. A live run holds the lock on its directory.
 for old in "$temp"/swarm-engine.*; do
   [ -f "$old/lock" ] && flock -n "$old/lock" true && take_away "$old"
 done
 
-# The loop above must not find the new directory before it is locked. So the directory gets its final name only then.
+# Lock the new directory before giving it its final name, so that the loop above never sees it unlocked.
 made=$(mktemp -d "$temp/swarm-new-engine.XXXXXX") || exit 1
 exec 9>"$made/lock"
 flock 9
@@ -218,7 +218,8 @@ unshare --net --mount --pid --uts --ipc --fork --mount-proc --propagation slave 
   "$0" --inside "$root" "${all[@]}" <&8 >&7 &
 child=$!
 until holder=$(pgrep -P "$child"); do kill -0 "$child" 2>/dev/null || exit 1; sleep 0.02; done
-# Only the engine sees its mounts. But as on other machines, a node must find the network namespaces of containers, and both find a swarm's socket.
+# The engine's mounts are private. As on a real machine, though, a node must be able to find the containers' network namespaces, and both
+# the node and the engine must find the swarm socket.
 for directory in netns swarm; do ln -s "/proc/$holder/root$root/exec/$directory" "$root/exec/$directory"; done
 echo "$holder" >"$root/holder.pid"
 

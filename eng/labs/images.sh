@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Makes the images nginx, redis and postgres from Debian's packages, and loads them into Docker Engines. Use it where no registry is reachable. The images
-# accept the same settings as the official images: /etc/nginx/conf.d, the arguments of redis-server, and POSTGRES_PASSWORD or POSTGRES_PASSWORD_FILE.
+# Builds nginx, redis and postgres images from Debian packages and loads them into Docker Engines. Use it when no registry is reachable. The
+# images accept the same settings as the official ones: /etc/nginx/conf.d, redis-server arguments, and POSTGRES_PASSWORD or
+# POSTGRES_PASSWORD_FILE.
 # usage: eng/labs/images.sh [--only IMAGE] ENDPOINT...      for example unix:///var/run/docker.sock
 set -uo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -17,9 +18,9 @@ fi
 command -v apt-get >/dev/null 2>&1 || { echo "Error: this machine has no apt-get, from which the images get their programs." >&2; exit 1; }
 need curl curl || exit 1
 [ -x /bin/busybox ] || need busybox-static busybox || exit 1
-cache=$root/artifacts/images/$(cksum <"$0" | cut -d' ' -f1) # a new version of this script makes new images
+cache=$root/artifacts/images/$(cksum <"$0" | cut -d' ' -f1) # changing this script invalidates the cached images
 
-# read_packages: reads which packages need which others. One call, because each call of apt-cache takes seconds.
+# read_packages: reads the dependency graph in a single apt-cache call, because each call takes seconds.
 declare -A needs=()
 read_packages() {
   local package library
@@ -29,7 +30,7 @@ read_packages() {
   [ ${#needs[@]} -gt 0 ]
 }
 
-# libraries PACKAGE...: prints the packages with the libraries that these packages need, directly or through other libraries.
+# libraries PACKAGE...: prints the library packages that these packages depend on, directly or transitively.
 libraries() {
   local next=("$@") package library
   declare -A seen=()
@@ -42,7 +43,7 @@ libraries() {
   printf '%s\n' "${!seen[@]}"
 }
 
-# unpack DIRECTORY PACKAGE...: gets the files of packages and of their libraries. It does not install them.
+# unpack DIRECTORY PACKAGE...: extracts packages and their libraries without installing them.
 unpack() {
   local files=$1 debs package part
   shift
@@ -94,7 +95,7 @@ make_postgres() { # DIRECTORY
   version=$(grep -m 1 -oE '^postgresql-[0-9]+$' <<<"$dependencies" | cut -d- -f2)
   unpack "$1" "postgresql-$version" "postgresql-client-$version" || return 1
   for program in "$1/usr/lib/postgresql/$version"/bin/*; do ln -sf "../lib/postgresql/$version/bin/${program##*/}" "$1/usr/bin/" || return 1; done
-  # A new volume gets the mode of this directory.
+  # A new volume inherits this directory's mode.
   mkdir -p "$1/var/lib/postgresql/data" "$1/run/postgresql" "$1/usr/share/zoneinfo" && chmod 1777 "$1/var/lib/postgresql/data" "$1/run/postgresql" || return 1
   cat >"$1/bin/start-postgres" <<'TEXT'
 #!/bin/sh
@@ -114,7 +115,7 @@ TEXT
   chmod +x "$1/bin/start-postgres"
 }
 
-# make NAME: builds the files of an image.
+# make NAME: builds an image's root file system.
 make() {
   local new
   new=$(mktemp -d "$cache/files.XXXXXX") && chmod 755 "$new" && "make_$1" "$new" &&
@@ -128,14 +129,14 @@ make() {
 make_all() {
   local name pids=() pid failed=0
   echo "Making the images nginx, redis and postgres from Debian's packages"
-  # An interrupted run can have left files.
+  # An interrupted run may have left files behind.
   rm -rf "$cache" && mkdir -p "$cache" && { read_packages || { apt-get update -qq && read_packages; }; } || return 1
   for name in nginx redis postgres; do make "$name" & pids+=($!); done
   for pid in "${pids[@]}"; do wait "$pid" || failed=1; done
   return $failed
 }
 
-# load ENDPOINT NAME CHANGE...: imports an image. The changes are instructions of a Dockerfile.
+# load ENDPOINT NAME CHANGE...: imports an image. Each CHANGE is a Dockerfile instruction.
 load() {
   local endpoint=$1 name=$2 changes=() change
   shift 2
@@ -151,7 +152,7 @@ load_all() { # ENDPOINT
     load "$1" postgres 'CMD ["start-postgres"]' 'USER postgres' 'EXPOSE 5432'
 }
 
-# Several scripts can need the images at the same time.
+# Several scripts may need the images at the same time.
 mkdir -p "$root/artifacts/images"
 (flock 9 && { [ -f "$cache/nginx.tar" ] && [ -f "$cache/redis.tar" ] && [ -f "$cache/postgres.tar" ] || make_all; }) 9>"$root/artifacts/images/lock" || exit 1
 pids=() failed=0

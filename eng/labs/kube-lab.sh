@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
-# Runs a real Kubernetes with one node, in namespaces of its own. It needs root, cgroups version 1 and micromamba, and downloads its programs.
+# Downloads and runs a real single-node Kubernetes cluster in isolated Linux namespaces. Requires root, cgroup v1 and micromamba.
 # usage: eng/labs/kube-lab.sh COMMAND
 #
-#   up                     starts the lab, and waits until it can run pods
-#   image NAME FOLDER...   makes the image localhost/NAME:lab with busybox, .NET and these programs. The first is in /app, the others in /app/1, /app/2
+#   up                     starts the lab and waits until it can run pods
+#   image NAME FOLDER...   builds the image localhost/NAME:lab from busybox, .NET and these programs. The first goes in /app, the rest in
+#                          /app/1, /app/2 and so on
 #   load ARCHIVE           loads an image from a file
-#   run COMMAND...         runs a command in the lab, for example kubectl or curl. It reaches all pods and services
-#   down                   stops the lab, and deletes its state
+#   run COMMAND...         runs a command such as kubectl or curl in the lab, where it can reach all pods and services
+#   down                   stops the lab and deletes its state
 #
-# LAB is the folder for the state and the logs (default: artifacts/kube-lab). DNS_SECONDS is the time for which DNS keeps a response (default: 30).
+# LAB is the folder for state and logs (default: artifacts/kube-lab). DNS_SECONDS is the DNS cache TTL (default: 30).
 set -euo pipefail
 self=$(realpath "$0")
 repository=${self%/eng/*}
@@ -33,10 +34,10 @@ await() {
 
 load() { run ctr --namespace k8s.io images import - <"$1" >/dev/null; }
 
-# import NAME FOLDER: makes an image from a root file system, and deletes the folder.
+# import NAME FOLDER: creates an image from a root file system, then deletes the folder.
 import() {
   local work layer
-  # All pods share the CPUs of one machine. These settings make the start of a .NET program cheaper.
+  # All pods share one machine's CPUs. These settings reduce .NET startup cost.
   local variables='"DOTNET_EnableWriteXorExecute=0", "DOTNET_TieredPGO=0", "DOTNET_TC_CallCountThreshold=0x2000", "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0"'
   work=$(mktemp -d "$LAB/image.XXXX")
   tar -C "$2" -cf "$work/layer.tar" .
@@ -56,7 +57,7 @@ image() {
   mkdir -p "$files/usr/share/dotnet" && mkdir -m 1777 "$files/tmp"
   cp /bin/busybox "$files"
   cp -r "$dotnet"/{dotnet,host,shared} "$files/usr/share/dotnet"
-  # The runtime loads OpenSSL by its name, so ldd finds this library only for the program openssl.
+  # The runtime loads OpenSSL dynamically by name, so ldd finds the library only through the openssl binary.
   ldd "$dotnet"/shared/Microsoft.NETCore.App/*/libcoreclr.so "$(command -v openssl)" | grep -oE '\s/\S+' | sort -u | xargs cp --parents --target-directory "$files"
   cp -r "$2" "$files/app"
   for folder in "${@:3}"; do cp -r "$folder" "$files/app/$((++number))"; done
@@ -90,7 +91,7 @@ isolate() {
     mount --mkdir -t cgroup -o "$name" cgroup "/sys/fs/cgroup/${name#name=}"
   done
 
-  # Kernel settings are read-only, except those of the lab's network. The kubelet insists on six values, and reads them from copies.
+  # Sysctls are read-only, except for the lab's network settings. The kubelet insists on six values, so it gets stand-in files for them.
   mount --bind /proc/sys/net /proc/sys/net
   mount --rbind -o ro /proc/sys /proc/sys
   for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \
@@ -160,7 +161,7 @@ END
 END
 }
 
-# The first process of the lab. When it ends, the kernel ends all other processes, and removes the mounts and the network.
+# The lab's PID 1. When it exits, the kernel kills all other processes and removes the mounts and the network.
 init() {
   cd "$LAB"
   isolate

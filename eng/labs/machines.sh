@@ -1,18 +1,18 @@
 #!/usr/bin/env bash
-# Starts machines with Debian, systemd and an SSH server, to test installations as on real machines. They are containers of systemd-nspawn. A
-# bridge connects them, and they have no access to other networks. The first run downloads Debian into artifacts/machines. Needs root.
+# Starts Debian machines with systemd and an SSH server for realistic installation tests. They are systemd-nspawn containers on a shared
+# bridge, with no access to other networks. The first run downloads Debian into artifacts/machines. Requires root.
 #
-#   eng/labs/machines.sh NAME...     starts machines with these names. They run until you press Ctrl-C, or until the standard input ends
+#   eng/labs/machines.sh NAME...     starts machines with these names. They run until you press Ctrl-C or standard input is closed
 #
-# The script prints the file of the network from which you can reach the machines, the SSH key of their user admin, their addresses, and their
-# root directories. The last line is `ready`. On a machine, 'apt install docker.io' works. Nothing that you change there is stored on disk.
+# Prints the path of the network namespace that can reach the machines, the admin user's SSH key, and each machine's address and root
+# directory. The last line is `ready`. 'apt install docker.io' works on the machines. Changes made there are never written to disk.
 set -uo pipefail
 repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$repository/eng/lib/need.sh"
 folder=$repository/artifacts/machines
 image=$folder/debian key=$folder/key
-network=198.18.1 # the machines have the addresses .1, .2 and so on. Only tests of networks use this range (RFC 2544).
-limit=300        # the maximum time in seconds until a machine accepts a connection
+network=198.18.1 # the machines are .1, .2 and so on. This range is reserved for network testing (RFC 2544).
+limit=300        # how long to wait for a machine to accept a connection, in seconds
 mirror=${SWARM_DEBIAN_MIRROR:-http://deb.debian.org/debian}
 debian_packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,procps,ca-certificates,curl
 downloaded_packages=docker.io
@@ -27,25 +27,25 @@ create_image() {
   local new=$folder/new
   echo "Downloading Debian for the machines." >&2
   rm -rf "$image" "$new" "$key" "$key.pub"
-  # Without DPKG_FORCE, dpkg would wait for the disk after each package.
-  # If debootstrap is interrupted, it leaves file systems mounted. In their own namespace, they disappear with it.
+  # Without DPKG_FORCE, dpkg would sync to disk after each package.
+  # An interrupted debootstrap leaves file systems mounted. A private mount namespace cleans them up when it exits.
   if ! DPKG_FORCE=unsafe-io attended unshare --mount debootstrap --variant=minbase --include="$debian_packages" bookworm "$new" "$mirror" \
     >"$folder/debootstrap.log" 2>&1; then
     tail -n 5 "$folder/debootstrap.log" >&2
     echo "Error: debootstrap failed; see $folder/debootstrap.log" >&2
     return 1
   fi
-  # The machines reach no mirror. With these files, they can install Docker as on other machines.
+  # The machines cannot reach a mirror. Caching these packages lets them install Docker the usual way.
   if ! attended chroot "$new" sh -c "apt-get update && apt-get install -y --download-only $downloaded_packages" >>"$folder/debootstrap.log" 2>&1; then
     echo "Error: the download of $downloaded_packages failed; see $folder/debootstrap.log" >&2
     return 1
   fi
   # Without this file, each machine has the name that nspawn gives it.
   rm -f "$new/etc/hostname"
-  # There is no DNS server. Without this change, each lookup would wait for the server of this machine.
+  # There is no DNS server. Without this, every lookup would hang waiting for the host's resolver.
   : >"$new/etc/resolv.conf"
   echo '127.0.0.1 localhost' >"$new/etc/hosts"
-  # Updates in the background would lock the package manager.
+  # Background updates would lock the package manager.
   ln -sf /dev/null "$new/etc/systemd/system/apt-daily.timer"
   ln -sf /dev/null "$new/etc/systemd/system/apt-daily-upgrade.timer"
   ssh-keygen -q -t ed25519 -N '' -C admin -f "$key" &&
@@ -57,7 +57,7 @@ create_image() {
     mv "$new" "$image"
 }
 
-# The download needs the network of this machine. After it, the script continues in its own network.
+# The download needs the host network. Afterward, the script continues in its own network namespace.
 if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   keyring=()
   [ -e /usr/share/keyrings/debian-archive-keyring.gpg ] || keyring=(debian-archive-keyring /usr/share/keyrings/debian-archive-keyring.gpg)
@@ -80,7 +80,7 @@ hierarchies() { if [ -e /sys/fs/cgroup/cgroup.procs ]; then echo /sys/fs/cgroup;
 cleanup() {
   trap '' EXIT INT TERM HUP
   local end=$((SECONDS + 60)) machine hierarchy
-  # With its first process, all processes of a machine end.
+  # Killing a machine's PID 1 kills all its processes.
   for machine in "${machines[@]}"; do pkill -KILL -P "$machine"; done
   kill -TERM "${machines[@]}" "${holders[@]}" 2>/dev/null
   wait 2>/dev/null
@@ -139,16 +139,16 @@ echo "network /proc/$$/ns/net"
 echo "key $key"
 for number in $(seq $#); do
   end=$((SECONDS + limit))
-  # A machine rejects users until it has started completely.
+  # A machine rejects logins until it has finished booting.
   until on_machine "$network.$number" true; do
     [ $SECONDS -lt $end ] || die "${!number} accepts no connection"
     sleep 0.2
   done
-  # nspawn mounts the cgroups of version 1 read-only, but containers need their own.
+  # nspawn mounts cgroup v1 hierarchies read-only, but containers need to create their own cgroups.
   on_machine "$network.$number" 'findmnt -nlt cgroup -o TARGET | xargs -rn1 sudo mount -o remount,bind,rw' || die "${!number} cannot use its cgroups"
   echo "${!number} $network.$number"
   echo "${!number}/ /proc/$(pgrep -P "${machines[number - 1]}")/root"
 done
 echo ready
-# This command reacts to signals, unlike an external program.
+# Unlike an external program, this builtin lets the shell handle signals while it waits.
 while read -r _; do :; done

@@ -3,13 +3,13 @@
 # usage: eng/labs/wine.sh test [--no-build] [NAME...]
 #        eng/labs/wine.sh run PROGRAM [ARGUMENT...]
 #
-#   test   runs the fast level of the projects with NAME in their name, or of all projects. tests/not-under-wine.txt lists the tests that Wine
-#          cannot run. The script prints each test that is left out, with its reason. The last line is 'N passed, N failed, N left out'.
+#   test   runs the fast suite for projects whose name contains NAME, or for all projects. tests/not-under-wine.txt lists the tests that
+#          Wine cannot run, and each is printed with its reason. The last line is 'N passed, N failed, N left out'.
 #   run    runs one program. PROGRAM is an .exe or .dll file in this repository, or the name of a project that is built in Release:
 #          eng/labs/wine.sh run Swarm.Core.Tests --filter-class '*JobScheduleTests'
 #
-# Nothing is compiled for Windows: the assemblies of the usual build run on both systems. The programs see the repository as the drive D:.
-# The first run downloads Wine from Debian 13 and the runtime from NuGet to artifacts/tools/wine (2 GB). It installs nothing on this machine.
+# Nothing is compiled for Windows: the regular build's assemblies run on both systems. Programs see the repository as drive D:.
+# The first run downloads Wine from Debian 13 and the runtime from NuGet to artifacts/tools/wine (2 GB). Nothing is installed system-wide.
 # The script needs x64, apt-get, and root or user namespaces.
 set -uo pipefail
 from=$PWD
@@ -17,22 +17,22 @@ cd "$(dirname "$0")/../.." || exit 1
 . eng/lib/need.sh
 repository=$PWD tools=$PWD/artifacts/tools/wine
 
-# windows PROGRAM [ARGUMENT...]: replaces this shell with a program for Windows. Wine needs the libraries of Debian 13, so it gets its own /usr.
+# windows PROGRAM [ARGUMENT...]: replaces this shell with a Windows program. Wine needs Debian 13 libraries, so it gets its own /usr.
 windows() {
   local namespaces=(--mount)
   [ "$(id -u)" = 0 ] || namespaces+=(--map-root-user)
   unset DOTNET_ROOT_X64 TMPDIR DISPLAY WAYLAND_DISPLAY
-  # Without mscoree=b, Wine cannot load assemblies. The other entries prevent downloads, entries in the user's menu, and a debugger.
+  # Without mscoree=b, Wine cannot load assemblies. The other overrides disable downloads, desktop menu entries and the debugger.
   export WINEPREFIX=$tools/prefix WINEDEBUG=${WINEDEBUG:--all} WINEDLLOVERRIDES='mscoree=b;mshtml=;winemenubuilder.exe=;winedbg.exe=' LC_ALL=C.UTF-8
   export DOTNET_ROOT='D:\artifacts\tools\wine\dotnet' DOTNET_EnableDiagnostics=0
   # shellcheck disable=SC2016 # The inner shell replaces these variables.
   exec unshare "${namespaces[@]}" sh -c 'mount --bind "$0" /usr && exec /usr/lib/wine/wine64 "$@"' "$tools/usr" "$@"
 }
 
-# write_into FILE OFFSET TEXT: overwrites a part of a file with a text and a zero byte.
+# write_into FILE OFFSET TEXT: overwrites part of a file with a null-terminated string.
 write_into() { printf '%s\0' "$3" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; }
 
-# Creates the folders of a .NET installation from the packages that 'dotnet publish -r win-x64' uses.
+# Lays out a .NET installation from the packages that 'dotnet publish -r win-x64' uses.
 download_runtime() (
   mkdir -p "$tools/new" && cd "$tools/new" || exit 1
   echo '<Project Sdk="Microsoft.NET.Sdk.Web" />' >runtime.csproj
@@ -47,7 +47,7 @@ download_runtime() (
     mv packages/microsoft.netcore.app.host.win-x64/*/runtimes/win-x64/native/apphost.exe .. && rm -rf "$tools/new"
 )
 
-# Programs that start at the same time wait for one download.
+# Concurrent runs share a single download.
 need_wine() (
   mkdir -p artifacts/tools && exec 9>artifacts/tools/wine.lock && flock 9 || exit 1
   download_wine 9>&-
@@ -59,25 +59,25 @@ download_wine() {
   need util-linux unshare mount mount || return 1
   echo "Downloading: Wine, and the .NET runtime for Windows" >&2
   unpack_debian "$tools" trixie install wine64 libc-bin && download_runtime || return 1
-  # The installation of the packages would copy this library, and mark it as a part of Wine.
+  # Installing the packages would normally copy this library and mark it as a Wine builtin.
   local zlib=$tools/usr/lib/x86_64-linux-gnu/wine/x86_64-windows/zlib1.dll
   cp "$tools/usr/x86_64-w64-mingw32/lib/zlib1.dll" "$zlib" && write_into "$zlib" 64 'Wine builtin DLL' || return 1
-  # The script wineserver needs a shell, which this /usr does not have.
+  # The wineserver script needs a shell, which this /usr does not have.
   ln -sf wineserver64 "$tools/usr/lib/wine/wineserver" || return 1
   if ! (windows wineboot --init) >"$tools/start.log" 2>&1; then
     echo "Error: Wine does not start. Run this script as root. The log is $tools/start.log." >&2
     return 1
   fi
-  # Without the drive Z:, a program cannot find /tmp or /proc, as on Windows.
+  # Remove drive Z: so that programs cannot find /tmp or /proc, just as on Windows.
   ln -sfn ../../../../.. "$tools/prefix/dosdevices/d:" && rm "$tools/prefix/dosdevices/z:" && touch "$tools/ready"
 }
 
-# write_launcher ASSEMBLY: writes the .exe file that a build on Windows writes: apphost.exe, with the name of the assembly instead of a placeholder.
+# write_launcher ASSEMBLY: creates the .exe that a Windows build would: apphost.exe with its placeholder replaced by the assembly name.
 write_launcher() {
   local launcher=${1%.dll}.exe offset
   [ ! "$launcher" -nt "$tools/ready" ] || return 0
   offset=$(grep -obUa "$(printf foobar | sha256sum | cut -c 1-64)" "$tools/apphost.exe" | cut -d: -f1)
-  # Programs that start at the same time must see only complete files.
+  # Concurrent runs must never see a partially written file.
   install "$tools/apphost.exe" "$launcher.$$" && write_into "$launcher.$$" "$offset" "${1##*/}" && mv -f "$launcher.$$" "$launcher"
 }
 
@@ -91,21 +91,21 @@ wine_run() {
     exit 2
   fi
   need_wine || exit 1
-  # Tests start other programs of the solution.
+  # Tests launch other programs from the solution.
   for settings in artifacts/bin/*/release/*.runtimeconfig.json; do
     [ ! -e "$settings" ] || write_launcher "${settings%.runtimeconfig.json}.dll" || exit 1
   done
   [[ $program = *.exe ]] || write_launcher "$program" || exit 1
   [[ $from != "$repository"/* ]] || cd "$from" || exit 1
-  # The first program starts the services of Wine. They outlive it, so they must not get the pipes of our caller.
+  # The first program starts Wine's services. They outlive it, so they must not inherit our caller's pipes.
   (windows cmd /c exit) </dev/null >/dev/null 2>&1
   windows "${program%.*}.exe" "${@:2}"
 }
 
-# list_left_out LOG: prints the reason and the name of each test that was left out, with a tab between them.
+# list_left_out LOG: prints the reason and name of each excluded test, separated by a tab.
 list_left_out() { awk '/^skipped /{ name = $2; sub(/\(.*/, "", name); getline; sub(/^ +/, ""); print $0 "\t" name }' "$1"; }
 
-# test_project PROJECT: runs its tests, keeps their log, and adds their results.
+# test_project PROJECT: runs a project's tests, saves the log and adds the results to the totals.
 test_project() {
   local log=artifacts/test-logs/Wine-$1.log started=$SECONDS code good bad skip name
   SWARM_LEFT_OUT=$left_out attended wine_run "$1" --no-ansi --progress off --output Detailed --ignore-exit-code 8 >"$log" 2>&1 </dev/null
@@ -113,7 +113,7 @@ test_project() {
   sed -i 's/\r$//' "$log"
   read -r good bad skip < <(count_tests "$log" $code)
   list_left_out "$log" >>"$report"
-  # A name that was changed must not stay in the list.
+  # Catch stale entries for tests that have been renamed.
   while read -r name; do
     grep -qE "^skipped $name\b" "$log" || { echo "Error: $left_out names $name, but there is no such test."; bad=$((bad + 1)); }
   done < <(grep "^  $1\\." "$left_out")

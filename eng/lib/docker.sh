@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Functions for scripts that use Docker Engines: requests, the image for tests, several connected hosts, and the docker command.
+# Helpers for scripts that use Docker Engines: API requests, the test image, multi-host setups and the Docker CLI.
 # shellcheck disable=SC2034,SC2154 # These functions share root, state and launch with eng/lib/tour.sh and the script that uses both.
 
 # ---- requests, and a small image from Debian's busybox-static
@@ -27,8 +27,8 @@ engine_curl() {
   curl -sS --fail-with-body "${options[@]}" "$@" "$scheme://$address$path"
 }
 
-# web_server ROOT: gets the files of Debian's lighttpd, which `engine_image` adds to the image. It does not install them. Without lighttpd, the command
-# `web` uses busybox, which starts a process for each request and needs ten times as much CPU time.
+# web_server ROOT: extracts Debian's lighttpd, without installing it, for `engine_image` to add to the image. Without lighttpd, the `web`
+# command falls back to busybox, which forks for every request and uses ten times as much CPU time.
 web_server() {
   local at=$1/artifacts/web-server
   [ -x "$at/bin/lighttpd" ] || (
@@ -45,9 +45,10 @@ web_server() {
 }
 
 # engine_image ENDPOINT NAME TAG DIR: builds the image in the empty directory DIR and imports it.
-# Its containers run until they receive a signal. The command `web` serves a page with the container's name on $PORT (default: 80). After a signal, it accepts
-# connections for $STOP_DELAY seconds (default: 0), and then completes its open requests. The image also gets the files in $SWARM_IMAGE_FILES.
-# With $CLIENT_PAGE, `web` also serves /cgi-bin/client, which shows the address of the client.
+# Its containers run until they receive a signal. The `web` command serves a page with the container's name on $PORT (default: 80). After a
+# signal, it keeps accepting connections for $STOP_DELAY seconds (default: 0), then finishes its in-flight requests. The image also includes
+# the files in $SWARM_IMAGE_FILES.
+# With $CLIENT_PAGE, `web` also serves /cgi-bin/client, which shows the client's address.
 engine_image() {
   local endpoint=$1 name=$2 tag=$3 dir=$4
   mkdir -p "$dir"/bin "$dir"/etc "$dir"/tmp "$dir"/www && chmod 1777 "$dir/tmp" && cp /bin/busybox "$dir/bin/busybox" || return 1
@@ -55,7 +56,7 @@ engine_image() {
   [ -z "${SWARM_IMAGE_FILES:-}" ] || cp -r "$SWARM_IMAGE_FILES/." "$dir/" || return 1
   echo root:x:0:0:root:/:/bin/sh >"$dir/etc/passwd"
   echo nobody:x:65534:65534:nobody:/:/bin/sh >>"$dir/etc/passwd"
-  # The first process of a container receives only signals that it handles, so both scripts trap TERM. A trap runs only during `wait`.
+  # A container's PID 1 receives only the signals it handles, so both scripts trap TERM. A trap runs only during `wait`.
   cat >"$dir/bin/idle" <<'TEXT'
 #!/bin/sh
 trap 'exit 0' TERM INT
@@ -98,12 +99,12 @@ TEXT
 
 # ---- several hosts, each with its own engine
 
-# The hosts are network namespaces, which a bridge connects. The bridge is in the namespace of the script. So the network of the machine does not change,
-# and the bridge disappears with the last process. Call own_network, and then source eng/lib/tour.sh.
-network=198.18.0 # the hosts have the addresses .1, .2 and so on, and the script has .254. Only tests of networks use this range (RFC 2544).
-engines=()       # process ids of the engines
+# The hosts are network namespaces connected by a bridge. The bridge lives in the script's own namespace, so it leaves the machine's network
+# untouched and disappears when the last process exits. Call own_network before sourcing eng/lib/tour.sh.
+network=198.18.0 # the hosts are .1, .2 and so on, and the script is .254. This range is reserved for network testing (RFC 2544).
+engines=()       # engine PIDs
 
-# own_network ARGUMENT...: starts the script again in a new network namespace. Descriptor 5 leads back to the network of the machine.
+# own_network ARGUMENT...: re-executes the script in a new network namespace. File descriptor 5 refers to the original namespace.
 own_network() {
   if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
     exec 5</proc/self/ns/net
@@ -119,13 +120,13 @@ stop_engines() {
 
 engine_of() { sed -n 's/^export DOCKER_HOST=//p' "$state/node-$1-engine.log"; }
 
-# start_engines COUNT [ARGUMENT...]: starts the engines at the same time, and connects each with the bridge.
+# start_engines COUNT [ARGUMENT...]: starts the engines in parallel and connects each to the bridge.
 start_engines() {
   local count=$1 n socket holder
   shift
   ip link set lo up && ip link add switch type bridge && ip link set switch up && ip addr add "$network.254/24" dev switch || die "cannot create a bridge"
   for n in $(seq "$count"); do
-    # In its own session, an engine does not receive Ctrl-C. So it still runs while its node stops the containers.
+    # A separate session shields the engine from Ctrl-C, so it keeps running while its node stops the containers.
     setsid "$root/eng/labs/engine.sh" --name "host-$n" "$@" >"$state/node-$n-engine.log" 2>&1 </dev/null &
     engines+=($!)
   done
@@ -142,17 +143,17 @@ start_engines() {
   done
 }
 
-# on_host HOST COMMAND...: runs a command in the network of a host.
+# on_host HOST COMMAND...: runs a command in a host's network namespace.
 on_host() { nsenter "--net=$state/host-$1" "${@:2}"; }
 
-# start_node_on HOST [ARGUMENT...]: starts node-HOST in the network of its host, with its engine.
+# start_node_on HOST [ARGUMENT...]: starts node-HOST in that host's network namespace, using its engine.
 start_node_on() {
   launch=(nsenter "--net=$state/host-$1")
   start_node "node-$1" --engine-addr "$(engine_of "$1")" "${@:2}"
   launch=()
 }
 
-# engine_command HOST COMMAND: controls the engine of a host: start, stop, kill, pause, resume or reset; see engine.sh.
+# engine_command HOST COMMAND: controls a host's engine: start, stop, kill, pause, resume or reset; see engine.sh.
 engine_command() {
   local folder lines response
   folder=$(dirname "$(engine_of "$1")")
@@ -164,7 +165,7 @@ engine_command() {
   [ "$response" = ok ] || { echo "Error: host-$1: $2: $response" >&2; return 1; }
 }
 
-# container_of HOST SERVICE: prints the id of a container of a service on a host.
+# container_of HOST SERVICE: prints the ID of one of the service's containers on a host.
 container_of() {
   engine_curl "$(engine_of "$1")" /containers/json -G --data-urlencode "filters={\"label\":[\"com.docker.swarm.service.name=$2\"]}" |
     grep -oE '"Id":"[0-9a-f]{64}"' | head -n 1 | cut -d'"' -f4
@@ -180,10 +181,10 @@ in_container() {
   engine_curl "$engine" "/exec/$run/start" -H 'Content-Type: application/json' -d '{"Tty":true}' | tr -d '\r'
 }
 
-# ---- the docker command
+# ---- the Docker CLI
 
-# docker ARGUMENT...: lets 'docker swarm join' wait until the node is in the cluster. The command itself ends with an error after 20 s, although the node
-# continues to join. This happens on a busy machine. Other docker commands stay unchanged.
+# docker ARGUMENT...: makes 'docker swarm join' wait until the node has joined. On a busy machine, the CLI times out after 20 s while the
+# join continues in the background. Other docker commands pass through unchanged.
 docker() {
   if [[ " $* " != *' swarm join '* ]]; then
     command docker "$@"
@@ -201,7 +202,7 @@ docker() {
     return "$code"
   fi
 
-  # A new manager can respond to other commands only when it knows the leader.
+  # A new manager cannot serve other commands until it knows the leader.
   until [ -n "$role" ]; do
     if [ $SECONDS -ge $end ]; then
       echo "$text" >&2

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Functions for the other scripts: print their help, install missing packages, run long commands that Ctrl-C can stop, and build programs.
+# Shared helpers that print help, install missing packages, make long-running commands interruptible and build programs.
 
 # ---- arguments
 
-# help_if_requested ARGUMENT...: if the first argument is -h or --help, prints the comment at the start of the script and exits.
+# help_if_requested ARGUMENT...: if the first argument is -h or --help, prints the script's header comment and exits.
 help_if_requested() {
   [[ ${1:-} = -h || ${1:-} = --help ]] || return 0
   # The script may have changed its directory, so a relative $0 is no longer valid.
@@ -14,7 +14,7 @@ help_if_requested() {
   exit 0
 }
 
-# run_named PREFIX NAME [ARGUMENT...]: calls the function PREFIX_NAME of the script. A '-' in the name is a '_' in the function.
+# run_named PREFIX NAME [ARGUMENT...]: calls the script's PREFIX_NAME function, replacing each '-' in NAME with '_'.
 run_named() {
   local prefix=$1 name=${2:-} names
   help_if_requested "$name"
@@ -31,13 +31,13 @@ run_named() {
 
 # ---- packages
 
-# install_packages ARGUMENT...: runs apt-get install. It must not ask questions, because its output is not visible.
+# install_packages ARGUMENT...: runs apt-get install noninteractively, because its output is hidden.
 install_packages() {
   local -x DEBIAN_FRONTEND=noninteractive
   { apt-get install -y -qq "$@" || { apt-get update -qq && apt-get install -y -qq "$@"; }; } </dev/null >/dev/null 2>&1
 }
 
-# need DEBIAN_PACKAGE COMMAND [PACKAGE COMMAND]...: installs the packages of missing commands as root. Other users see which packages are missing.
+# need DEBIAN_PACKAGE COMMAND [PACKAGE COMMAND]...: installs the packages for missing commands, or lists them if not running as root.
 # NEED_OPTIONS can contain one option for apt-get.
 need() {
   local missing=()
@@ -56,8 +56,8 @@ need() {
   return 1
 }
 
-# need_engine: installs the programs that eng/labs/engine.sh needs: Debian's Docker Engine, and busybox for its image. It does not start or enable the
-# service of the engine.
+# need_engine: installs what eng/labs/engine.sh needs: Debian's Docker Engine, and busybox for its image. The Docker service is neither
+# started nor enabled.
 need_engine() {
   local missing=() code
   command -v dockerd >/dev/null 2>&1 && command -v containerd >/dev/null 2>&1 && command -v runc >/dev/null 2>&1 || missing+=(docker.io)
@@ -70,7 +70,7 @@ need_engine() {
   fi
   echo "Installing: ${missing[*]}"
   (
-    # This file prevents that the service starts. It must not remain after Ctrl-C, because it affects all packages.
+    # This file prevents the service from starting. It affects all packages, so it must be removed even after Ctrl-C.
     if [ ! -e /usr/sbin/policy-rc.d ]; then
       trap 'rm -f /usr/sbin/policy-rc.d' EXIT
       printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d
@@ -85,7 +85,7 @@ need_engine() {
   return $code
 }
 
-# need_runtimes: downloads gVisor from Debian's release "forky" to artifacts/tools/runtimes.
+# need_runtimes: downloads gVisor from Debian's release "trixie" to artifacts/tools/runtimes.
 need_runtimes() {
   local folder=$PWD/artifacts/tools/runtimes
   [ -x "$folder/usr/bin/runsc" ] && return 0
@@ -97,20 +97,20 @@ need_runtimes() {
 # need_btrfs: installs the tools for a file system that enforces disk limits.
 need_btrfs() { NEED_OPTIONS=--no-install-recommends need btrfs-progs mkfs.btrfs; }
 
-# need_python_client: installs Docker's client for Python, which tests use.
+# need_python_client: installs the Docker Python client for tests.
 need_python_client() {
   local module=/usr/lib/python3/dist-packages/docker
   [ -d $module ] || NEED_OPTIONS=--no-install-recommends need python3-docker $module
 }
 
-# need_docker_modules: installs Ansible with its modules for Docker, which tests use.
+# need_docker_modules: installs Ansible and its Docker modules for tests.
 need_docker_modules() {
   local packages=(ansible ansible-playbook) module=/usr/lib/python3/dist-packages/jsondiff
   [ -d $module ] || packages+=(python3-jsondiff "$module")
   NEED_OPTIONS=--no-install-recommends need "${packages[@]}"
 }
 
-# need_kernel_headers: installs the C preprocessor and the kernel headers of x64 and arm64. Tests compare constants with them.
+# need_kernel_headers: installs the C preprocessor and the x64 and arm64 kernel headers. Tests check constants against them.
 need_kernel_headers() {
   local packages=(cpp cpp)
   [ -e /usr/include/linux/fcntl.h ] || packages+=(linux-libc-dev /usr/include/linux/fcntl.h)
@@ -118,8 +118,8 @@ need_kernel_headers() {
   need "${packages[@]}"
 }
 
-# need_server NAME: provides a server of Debian for tests, as a command or in artifacts/tools/NAME. It does not install the package, because that
-# would start a service.
+# need_server NAME: makes a Debian-packaged server available to tests, either on PATH or in artifacts/tools/NAME. The package is only
+# extracted, because installing it would start a service.
 need_server() {
   local name=$1 folder=artifacts/tools/$1
   command -v "$name" >/dev/null 2>&1 || [ -x "$folder/usr/bin/$name" ] || [ -x "$folder/usr/sbin/$name" ] && return 0
@@ -138,8 +138,8 @@ need_server() {
   return 1
 }
 
-# unpack_debian FOLDER RELEASE download|install PACKAGE...: unpacks the folder usr of packages of another Debian release into FOLDER. It installs nothing on
-# this machine. With "install", it also unpacks all packages that they depend on.
+# unpack_debian FOLDER RELEASE download|install PACKAGE...: extracts the usr folder of packages from another Debian release into FOLDER,
+# without installing anything on this machine. "install" also extracts all their dependencies.
 unpack_debian() {
   local folder=$1 release=$2 keyring=/usr/share/keyrings/debian-archive-keyring.gpg mirror
   shift 2
@@ -155,7 +155,7 @@ unpack_debian() {
   (
     rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" && touch status || exit 1
     echo "deb [signed-by=$keyring] ${mirror:-http://deb.debian.org/debian} $release main" >sources.list
-    # With its own lists, apt-get does not offer packages of this release to other programs.
+    # Private package lists keep this release's packages hidden from other apt users.
     own=(-qq -o "Dir::Etc::SourceList=$PWD/sources.list" -o Dir::Etc::SourceParts=/dev/null -o "Dir::State=$PWD" -o "Dir::State::status=$PWD/status"
       -o "Dir::Cache=$PWD" -o "Dir::Cache::archives=$PWD" -o APT::Sandbox::User=root)
     apt-get "${own[@]}" update && apt-get "${own[@]}" --download-only --no-install-recommends "$@" || exit 1
@@ -166,8 +166,8 @@ unpack_debian() {
   return 1
 }
 
-# need_current_docker: downloads a current Docker Engine, the docker command and its plugins to artifacts/tools/docker, from Debian's release "forky". It does
-# not install them. eng/labs/engine.sh uses this engine, and tests of builds use its plugins.
+# need_current_docker: downloads a current Docker Engine, CLI and CLI plugins from Debian "forky" to artifacts/tools/docker, without
+# installing them. eng/labs/engine.sh uses the engine, and the image build tests use the plugins.
 need_current_docker() {
   local folder=$PWD/artifacts/tools/docker
   [ -x "$folder/usr/sbin/dockerd" ] && return 0
@@ -197,7 +197,7 @@ need_kubernetes() {
   return 1
 }
 
-# need_postgresql: installs the programs of Debian's PostgreSQL. It creates no database, so no server starts.
+# need_postgresql: installs Debian's PostgreSQL binaries without creating a database, so no server starts.
 need_postgresql() {
   local setting=/etc/postgresql-common/createcluster.d/swarm.conf
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null && return 0
@@ -210,7 +210,7 @@ need_postgresql() {
   )
 }
 
-# need_browser: installs Debian's Chromium and a font, if no browser of this family is installed.
+# need_browser: installs Debian's Chromium and a font, unless Chromium or Chrome is already installed.
 need_browser() {
   local packages=() name font=/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf
   for name in chromium chromium-browser google-chrome google-chrome-stable; do
@@ -230,7 +230,7 @@ download_packages() (
   dotnet restore -v:q -p:ArtifactsPath="$PWD" --packages packages >&2 && rm download.csproj
 )
 
-# need_net11: downloads the runtime of .NET 11 from NuGet to artifacts/tools/net11. It does not install it.
+# need_net11: downloads the .NET 11 runtime from NuGet to artifacts/tools/net11, without installing it.
 need_net11() {
   local folder=$PWD/artifacts/tools/net11 version=11.0.0 platform=linux-$architecture_here framework
   [ ! -e "$folder/host/fxr/$version/libhostfxr.so" ] || return 0
@@ -245,7 +245,7 @@ need_net11() {
   rm -rf "$folder/new" && mkdir -p "$folder/host/fxr/$version" && mv "$folder"/shared/*/*/libhostfxr.so "$folder/host/fxr/$version"
 }
 
-# need_for_smoke_tests: installs what the smoke level needs. It continues after an error, so that the other tests can run.
+# need_for_smoke_tests: installs the smoke suite's prerequisites. Continues on error, so that unaffected tests can still run.
 need_for_smoke_tests() {
   need curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
   need user-mode-linux linux.uml kmod modprobe ipvsadm ipvsadm
@@ -257,7 +257,7 @@ need_for_smoke_tests() {
   need_server nginx
 }
 
-# need_for_long_tests: installs what the long level needs in addition.
+# need_for_long_tests: installs the long suite's additional prerequisites.
 need_for_long_tests() {
   need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
   need python3 /usr/bin/python3 gcc gcc vde-switch vde_switch vde-wirefilter wirefilter
@@ -270,7 +270,7 @@ need_for_long_tests() {
   need_btrfs
 }
 
-# need_dotnet: checks that the .NET SDK of global.json is installed.
+# need_dotnet: checks that the .NET SDK specified in global.json is installed.
 need_dotnet() {
   if ! command -v dotnet >/dev/null 2>&1 || ! dotnet --version >/dev/null 2>&1; then
     echo "Error: the .NET SDK 10 is missing. Install it, and check that 'dotnet --version' works in this folder (see global.json)." >&2
@@ -278,10 +278,10 @@ need_dotnet() {
   fi
 }
 
-# ---- long commands
+# ---- long-running commands
 
-# attended COMMAND...: runs a long command. Ctrl-C and SIGTERM stop it and this script immediately. Without this function, the shell waits for a foreground
-# command before it handles a signal, and a background command does not receive Ctrl-C.
+# attended COMMAND...: runs a long command so that Ctrl-C or SIGTERM immediately stops both it and this script. Normally, the shell defers
+# signal handling until a foreground command exits, and a background command does not receive Ctrl-C.
 attended() {
   "$@" &
   trap 'interrupt 130 $!' INT
@@ -302,13 +302,13 @@ interrupt() {
   exit "$1"
 }
 
-# ---- results of tests
+# ---- test results
 
-# count_tests LOG EXIT_CODE: prints how many tests have passed, have failed and were skipped.
+# count_tests LOG EXIT_CODE: prints the number of passed, failed and skipped tests.
 count_tests() {
   local good bad skip
   read -r good bad skip < <(awk '/^  succeeded: /{g=$2} /^  failed: /{b=$2} /^  skipped: /{s=$2} END{print g+0, b+0, s+0}' "$1")
-  # A program that crashes or ends early reports no failed test.
+  # A test program that crashes or exits early does not report a failure itself.
   if [ "$bad" -eq 0 ] && { [ "$2" -ne 0 ] || ! grep -aq '^Test run summary' "$1"; }; then bad=1; fi
   echo "$good $bad $skip"
 }
@@ -347,19 +347,19 @@ build_with_dotnet() {
   return $code
 }
 
-# build_and_run PROJECT [ARGUMENT...]: builds a project, for example samples/Simulate. Its program then replaces the script.
+# build_and_run PROJECT [ARGUMENT...]: builds a project, such as samples/Simulate, and execs its program.
 build_and_run() {
   build_with_dotnet "$1" || exit 1
   exec "artifacts/bin/${1##*/}/release/${1##*/}" "${@:2}"
 }
 
-# build_and_test PROJECT ARGUMENT...: runs tests of a project in the same way, whatever their level is. The arguments select them.
+# build_and_test PROJECT ARGUMENT...: like build_and_run, but runs the tests that the arguments select, from any suite.
 build_and_test() { build_and_run "$1" --progress off --filter-trait 'Level=*' "${@:2}"; }
 
-# triple_of ARCHITECTURE: prints the name of an architecture in the names of compilers.
+# triple_of ARCHITECTURE: prints the compiler target triple for an architecture.
 triple_of() { case "$1" in x64) echo x86_64-linux-gnu ;; arm64) echo aarch64-linux-gnu ;; esac; }
 
-# need_native ARCHITECTURE: installs a linker, if necessary for the other architecture.
+# need_native ARCHITECTURE: installs a linker, or a cross toolchain when targeting the other architecture.
 need_native() {
   local triple
   triple=$(triple_of "$1")
@@ -386,8 +386,8 @@ publish_native() {
   fi
   rm -rf "$3"
   mkdir -p "$3"
-  # Because of the option -r, the output of the usual build stays as it is.
-  # But the list of packages is shared, so the last command restores it.
+  # The -r option leaves the regular build output untouched.
+  # The list of restored packages is shared, though, so the final restore resets it.
   attended dotnet publish "samples/$1" -c Release -r "linux-$2" -p:TreatWarningsAsErrors=false -o "$3" -v:q -nologo \
     "${options[@]}" >"$3.log" 2>&1 </dev/null && dotnet restore "samples/$1" -v:q >>"$3.log" 2>&1 </dev/null && return 0
   echo "Error: $1 cannot be published for $2. The complete log is in $3.log." >&2

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Functions for the demonstrations. They start nodes as processes with a temporary directory, and remove both at the end of the script.
-# Set root (the path of the repository) and executor (the executor of the nodes) before. The function leave runs after all nodes have stopped. It must
-# also stop other programs that the script has started.
+# Helpers for the demos. They run nodes as processes with a temporary directory, and clean up both when the script exits.
+# Before sourcing this file, set root (the repository path) and executor (the nodes' executor). The leave function runs after all nodes have
+# stopped, and must stop any other programs that the script started.
 # shellcheck disable=SC2034,SC2154 # The script that uses these functions sets root and executor, and reads the other variables.
 programs=${SWARM_PROGRAMS:-$root/bin} # the directory with swarmd and swarmctl
 swarmd="$programs/swarmd" swarmctl="$programs/swarmctl" replica="$root/artifacts/bin/WebReplica/release/WebReplica"
@@ -12,15 +12,15 @@ state=$(mktemp -d "${TMPDIR:-/tmp}/swarm.XXXXXX") || {
 }
 export SWARM_SOCKET="$state/node-1/swarm.sock"
 pids=() # process ids of node-1, node-2 and so on; empty for a killed node
-launch=() # a command that starts the next node, for example in another network namespace. The node must replace its process.
-limit=${SWARM_STEP_LIMIT:-300} # the maximum time of a step in seconds. A step takes some seconds, but a busy machine can need much longer.
-pause=${SWARM_STEP_PAUSE:-0.5} # the time between two checks in seconds
+launch=() # a command prefix for starting the next node, for example in another network namespace. It must exec the node.
+limit=${SWARM_STEP_LIMIT:-300} # step timeout in seconds. A step usually takes a few seconds, but can take much longer on a busy machine.
+pause=${SWARM_STEP_PAUSE:-0.5} # polling interval in seconds
 
 leave() { :; }
 say() { printf '\n\033[1m== %s\033[0m\n' "$*"; }
 ctl() { "$swarmctl" "$@"; }
 
-# Runs a long swarmctl command in the background. So the shell handles signals immediately, not after the command.
+# Runs a long swarmctl command in the background, so that the shell handles signals without waiting for it to finish.
 attend() {
   ctl "$@" &
   attended=$!
@@ -34,7 +34,7 @@ cleanup() {
   trap - EXIT INT TERM
   local pid end=$((SECONDS + limit))
   [ -z "${attended:-}" ] || kill -TERM "$attended" 2>/dev/null
-  # Each node stops its own tasks. The first manager stops last, so that it receives the reports of the other nodes.
+  # Each node stops its own tasks. The first manager stops last, so that it receives the other nodes' reports.
   for pid in "${pids[@]:1}" "${pids[0]:-}"; do [ -n "$pid" ] && kill -TERM "$pid" 2>/dev/null; done
   for pid in "${pids[@]}"; do
     [ -n "$pid" ] || continue
@@ -62,7 +62,7 @@ die() {
   exit 1
 }
 
-# Stops the script if a node has ended, because it does not start again. Its log contains the reason.
+# Aborts the script if a node has exited, because nothing will restart it. The node's log has the reason.
 check_nodes() {
   local i
   for i in "${!pids[@]}"; do
@@ -70,7 +70,7 @@ check_nodes() {
   done
 }
 
-# eventually WHAT COMMAND...: repeats a command until it succeeds. The pause leaves CPU time for the cluster.
+# eventually WHAT COMMAND...: retries a command until it succeeds. The pause leaves CPU time for the cluster.
 eventually() {
   local what=$1 end=$((SECONDS + limit))
   shift
@@ -81,7 +81,7 @@ eventually() {
   done
 }
 
-start_node() { # NAME ARGS... The names are node-1, node-2 and so on. A killed node can start again.
+start_node() { # NAME ARGS... The names are node-1, node-2 and so on. A killed node can be restarted.
   local name=$1
   shift
   mkdir -p "$state/$name"
@@ -94,7 +94,7 @@ replicas() { ctl service ls | awk -v want="$1" '$2 == "web" && $4 == want { ok =
 
 running_tasks() { ctl task ls | awk 'NR > 2 && $3 == "RUNNING" && $4 == "RUNNING" { print $1 }'; }
 
-progress() { # REPLICAS: prints the running replicas until they match, for example 5/5. It does not pause, because a service can start in half a second.
+progress() { # REPLICAS: prints the running count until it matches, such as 5/5. Never sleeps, as a service can start in half a second.
   local want=$1 end=$((SECONDS + limit)) last="" now
   until [ "$last" = "$want" ]; do
     now=$(ctl service ls | awk '$2 == "web" { print $4 }')
@@ -117,7 +117,7 @@ must_be_free() { # HOST:PORT
   fi
 }
 
-token_of() { # ROLE: finds the join token of Worker or Manager in the output of `cluster inspect`
+token_of() { # ROLE: extracts the Worker or Manager join token from `cluster inspect` output
   awk -v role="$1:" '$1 == role { print $2 }'
 }
 

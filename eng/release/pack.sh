@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# Creates the packages and checks the content of each: README, icon, tags, release notes, XML docs, licence, symbols and dependencies.
+# Creates the packages and checks their contents: README, icon, tags, release notes, XML docs, license, symbols and dependencies.
 # usage: eng/release/pack.sh [--no-build | --check-api] [--precompile] [FOLDER]      default: artifacts/package
-# Set the environment variable RepositoryUrl to the web address of the repository, or set it in Directory.Build.props.
-# With --no-build, the packages contain the last build. It has a development version and the paths of this machine, so do not publish them.
+# Set RepositoryUrl to the repository's URL, either as an environment variable or in Directory.Build.props.
+# With --no-build, the packages contain the last build, which has a development version and local paths. Do not publish them.
 # With --check-api, package validation compares the stable packages with the last release. This builds that release, too.
-# With --precompile, the packages of a node also contain machine code (ReadyToRun) for four platforms, so that applications start sooner.
+# With --precompile, the node packages also contain ReadyToRun code for four platforms, for faster application startup.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
@@ -14,7 +14,7 @@ need unzip unzip
 export SwarmStampVersion=true SwarmSkipAnalysis=true
 prefix=$(dotnet msbuild src/Swarm.Api -getProperty:SwarmPackagePrefix)
 
-# pack_baseline COMMIT: creates the packages of a release, and prints their folder.
+# pack_baseline COMMIT: packs a release and prints the output folder.
 pack_baseline() {
   local commit=$1 folder
   folder=$PWD/artifacts/baseline/$commit-$prefix
@@ -22,7 +22,7 @@ pack_baseline() {
     rm -rf artifacts/baseline
     mkdir -p "$folder"
     git archive "$commit" | tar -x -C "$folder" || return 1
-    # The old commit cannot be corrected if a newer SDK or another prefix causes a warning.
+    # A newer SDK or a different prefix may cause warnings, which cannot be fixed in the old commit.
     MinVerVersionOverride=0.0.0 dotnet pack "$folder/Swarm.sln" -c Release -o "$folder" -v:q -nologo -clp:ErrorsOnly --disable-build-servers \
       -p:RunAnalyzers=false -p:TreatWarningsAsErrors=false "-p:SwarmPackagePrefix=$prefix" >&2 || return 1
     touch "$folder/complete"
@@ -30,7 +30,7 @@ pack_baseline() {
   echo "$folder"
 }
 
-# precompile FOLDER: compiles the last build. The folder gets the structure of the folder 'runtimes' of a package.
+# precompile FOLDER: compiles the last build to ReadyToRun code. FOLDER is laid out like a package's 'runtimes' folder.
 precompile() {
   local platforms=(linux-x64 linux-arm64 win-x64 osx-arm64) tools=artifacts/tools/crossgen version platform system name
   local compiler=microsoft.netcore.app.crossgen2.linux-$architecture_here
@@ -80,7 +80,7 @@ complain() {
   bad=1
 }
 
-# check_pages PACKAGE FILE SPEC: checks what NuGet shows of a package.
+# check_pages PACKAGE FILE SPEC: checks the metadata and README that NuGet displays.
 check_pages() {
   local spec=$3 line
   for line in '<license type="expression">Apache-2.0</license>' '<readme>README.md</readme>' '<icon>icon.png</icon>' '<tags>' '<releaseNotes>'; do

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Writes PublicAPI.Unshipped.txt of packages from their code. Check the difference before you commit it.
+# Regenerates each package's PublicAPI.Unshipped.txt from its code. Review the diff before you commit it.
 # Symbols in PublicAPI.Shipped.txt stay there.
 # usage: eng/release/public-api.sh [PACKAGE...]      for example Swarm.Store; default: all packages
 set -euo pipefail
@@ -26,10 +26,10 @@ for package in "${packages[@]}"; do
   rm -f "artifacts/public-api/$package.sarif"
   cp "src/$package/PublicAPI.Unshipped.txt" "artifacts/public-api/$package.before"
 done
-trap restore EXIT # also after Ctrl-C
+trap restore EXIT # even after Ctrl-C
 for package in "${packages[@]}"; do echo '#nullable enable' >"src/$package/PublicAPI.Unshipped.txt"; done
 
-# With an empty list, the analyzer reports each public symbol (RS0016). Its log contains the symbol in the format of the list.
+# With an empty list, the analyzer reports every public symbol (RS0016), and logs it in the format that the list uses.
 for package in "${packages[@]}"; do
   if ! dotnet build "src/$package" -c Release -v:q -nologo -p:SwarmWritePublicApi=true >artifacts/public-api/build.log 2>&1 \
     || [ ! -f "artifacts/public-api/$package.sarif" ]; then

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# Creates all files of a release in artifacts/release, and their checksums. docs/guides/install.md shows how to install them.
+# Builds all release artifacts and their checksums in artifacts/release. docs/guides/install.md shows how to install them.
 #
 #   eng/release/release.sh [PART...]      the parts are programs, deb, image, packages and sbom (default: all)
 #   --arch ARCHITECTURE           x64 or arm64; can be repeated (default: the architecture of this machine)
-#   --out FOLDER                  another folder for the files
-#   --base-image IMAGE            the base of the container image, for example of your own registry. It needs OpenSSL 3
+#   --out FOLDER                  overrides the output folder
+#   --base-image IMAGE            the container base image, for example from your own registry. It must include OpenSSL 3
 #
-# The programs are native, so the machines need no .NET. Each file has the version and the architecture in its name. The version comes from
-# the last tag, as for the packages. The folder sbom lists the components of each program and package, in the format CycloneDX.
+# The binaries are native, so target machines do not need .NET. File names include the version and architecture. As with the packages, the
+# version comes from the latest tag. The sbom folder lists the components of each program and package in CycloneDX format.
 set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 . eng/lib/need.sh
@@ -58,7 +58,7 @@ make_deb() {
   rm -rf "$tree"
   mkdir -p "$tree"/DEBIAN "$tree"/usr/{bin,lib/swarmd,lib/systemd/system,share/bash-completion/completions,share/doc/swarmd}
   cp "$2"/* "$tree/usr/lib/swarmd/" && mv "$tree/usr/lib/swarmd/LICENSE" "$tree/usr/share/doc/swarmd/copyright" || return 1
-  # .NET searches the libraries beside the program, not beside the link.
+  # .NET looks for libraries next to the binary, not next to the symlink.
   ln -s ../lib/swarmd/swarmd "$tree/usr/bin/swarmd" &&
     ln -s ../lib/swarmd/swarmctl "$tree/usr/bin/swarmctl" &&
     ln -s ../lib/swarmd/swarm-rafttool "$tree/usr/bin/swarm-rafttool" &&
@@ -67,10 +67,10 @@ make_deb() {
     install -m 644 eng/release/deb/options "$tree/usr/lib/swarmd/options" &&
     install -m 755 eng/release/deb/postinst eng/release/deb/prerm eng/release/deb/postrm "$tree/DEBIAN/" || return 1
 
-  # The newest version of glibc whose functions the programs use.
+  # The highest glibc symbol version that the binaries use.
   libc=$(grep -aohE 'GLIBC_2\.[0-9]+' "$2"/* | sort -uV | tail -n 1)
   depends="libc6 (>= ${libc#GLIBC_}), libssl3"
-  # Native libraries of other packages can need the libraries of C++.
+  # Native libraries from other packages may need the C++ runtime libraries.
   for library in 'libgcc-s1 libgcc_s.so.1' 'libstdc++6 libstdc++.so.6'; do
     ! grep -qaF "${library#* }" "$2"/* || depends+=", ${library% *}"
   done
@@ -108,7 +108,7 @@ make_image() {
 
 make_packages() { eng/release/pack.sh --check-api --precompile "$out"; }
 
-# list_components PREFIX FOLDER [OPTION...]: reads the packages of the last restore of the project in this folder.
+# list_components PREFIX FOLDER [OPTION...]: writes an SBOM for the project in FOLDER, based on its last restore.
 list_components() {
   local prefix=$1 name=${2##*/}
   local file=${name/#Swarm./$prefix.}.cdx.json
@@ -120,12 +120,12 @@ list_components() {
 }
 
 make_sbom() {
-  # The tool would list each of our packages twice if its id were not the name of its project. So the prefix is added afterwards.
+  # The tool lists a package twice if its ID differs from its project name, so the prefix is applied afterward.
   local name prefix plain=-p:SwarmPackagePrefix=Swarm
   prefix=$(dotnet msbuild src/Swarm.Api -getProperty:SwarmPackagePrefix) || return 1
   rm -rf "$out/sbom"
   dotnet tool restore >/dev/null || return 1
-  # A native program contains the .NET runtime with the version of the component Microsoft.DotNet.ILCompiler. Its list also has the build tools.
+  # A native binary embeds the .NET runtime, whose version matches Microsoft.DotNet.ILCompiler. Its SBOM also lists the build tools.
   for name in swarmd swarmctl swarm-rafttool; do
     dotnet restore "samples/$name" -v:q -p:SwarmAot=true $plain && list_components "$prefix" "samples/$name" || return 1
   done

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts a group of three members, kills the leader with kill -9, continues with the others, and starts the killed member again.
-# usage: samples/RaftKeyValue/walk.sh [FIRST_PORT]      uses six ports from FIRST_PORT on, 7001 by default
+# Starts a three-member group, kills the leader with kill -9, continues with the survivors, then restarts the killed member.
+# usage: samples/RaftKeyValue/walk.sh [FIRST_PORT]      uses six ports starting at FIRST_PORT (default: 7001)
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . eng/lib/need.sh
@@ -10,7 +10,7 @@ program=artifacts/bin/RaftKeyValue/release/RaftKeyValue
 [ -x "$program" ] || dotnet build samples/RaftKeyValue -c Release -v:q -nologo
 
 first=${1:-7001}
-limit=300 # the maximum time of a step in seconds
+limit=300 # step timeout in seconds
 home=$(mktemp -d)
 declare -A pid
 trap 'kill "${pid[@]}" 2>/dev/null || true; wait; rm -r "$home"' EXIT

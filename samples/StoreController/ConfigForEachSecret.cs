@@ -32,7 +32,7 @@ internal sealed class ConfigForEachSecret : IController
                 )
             )
             {
-                return true; // This turn is full. The next one continues.
+                return true; // Batch full; continue on the next pass.
             }
         }
 

@@ -70,7 +70,7 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
                 last = e;
                 if (e.Code == SwarmErrorCode.Unavailable)
                 {
-                    break; // No manager responds, so the other values would have the same error.
+                    break; // No manager is responding, so the remaining values would fail too.
                 }
             }
         }

@@ -6,7 +6,7 @@ using Swarm.Jobs;
 namespace Swarm.DistributedLock;
 
 /// <inheritdoc/>
-#pragma warning disable RS0030 // The interface has methods that block. They must not need the context of their caller.
+#pragma warning disable RS0030 // The interface's blocking methods must not depend on the caller's context.
 internal sealed partial class SwarmLock(string name, IClusterLocks locks, ILogger logger) : IDistributedLock
 {
     public string Name => name;

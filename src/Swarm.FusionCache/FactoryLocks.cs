@@ -115,7 +115,7 @@ internal sealed class FactoryLocks : IFusionCacheMemoryLocker
         // Nothing to dispose: the semaphores never allocate wait handles.
     }
 
-#pragma warning disable RS0030 // The slots stay in this process.
+#pragma warning disable RS0030 // Slots are process-local.
     private long GetSlot(string key) => (uint)key.GetHashCode(StringComparison.Ordinal) % _changedAt.Length;
 #pragma warning restore RS0030
 

@@ -5,7 +5,7 @@ namespace Swarm.Jobs;
 /// The exception that a handler throws to run its job again later, for example to honor a Retry-After header. It doesn't count as a failure
 /// or use up a retry.
 /// </summary>
-#pragma warning disable CA1032 // It has no meaning without its delay.
+#pragma warning disable CA1032 // Meaningless without a delay.
 public sealed class JobDeferredException : Exception
 #pragma warning restore CA1032
 {

@@ -9,7 +9,7 @@ namespace Swarm.Jobs;
 /// </summary>
 /// <param name="message">A single-line error message.</param>
 /// <param name="job">The failed job.</param>
-#pragma warning disable CA1032 // It has no meaning without its job.
+#pragma warning disable CA1032 // Meaningless without a job.
 public sealed class JobFailedException(string message, JobInfo job) : SwarmException(SwarmErrorCode.FailedPrecondition, message)
 #pragma warning restore CA1032
 {

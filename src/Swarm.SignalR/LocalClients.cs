@@ -136,7 +136,7 @@ internal sealed class LocalClient(HubConnectionContext connection, ILogger logge
         {
             if (Interlocked.Add(ref _waitingBytes, bytes + BytesOfWrite) <= MaxWaitingBytes && Volatile.Read(ref _isClosed) == 0)
             {
-#pragma warning disable RS0030 // The caller can have a context that ends with its request.
+#pragma warning disable RS0030 // The caller's context may not outlive its request.
                 await connection.WriteAsync(message).ConfigureAwait(false);
 #pragma warning restore RS0030
             }

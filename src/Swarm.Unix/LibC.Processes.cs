@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable CS1591, CA1401, CA1707 // These are the names of the C library. Its manual pages describe them.
+#pragma warning disable CS1591, CA1401, CA1707 // These names come from libc; see its man pages.
 using System.Runtime.InteropServices;
 
 namespace Swarm.Unix.Internal;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable CS1591 // These are the names of the C library. Its manual pages describe them.
+#pragma warning disable CS1591 // These names come from libc; see its man pages.
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Runtime.Versioning;

@@ -36,7 +36,7 @@ public sealed class SystemdSocketStore : ISocketStore
             return null;
         }
 
-#pragma warning disable RS0030 // This is an I/O adapter: systemd names the real process.
+#pragma warning disable RS0030 // This is an I/O adapter: systemd passes the real PID.
         bool areOurs = Environment.GetEnvironmentVariable("LISTEN_PID") == Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
 #pragma warning restore RS0030
         string[] names = areOurs ? (Environment.GetEnvironmentVariable("LISTEN_FDNAMES") ?? "").Split(':') : [];

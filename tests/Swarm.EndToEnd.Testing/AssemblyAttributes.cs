@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.Versioning;
 
-// The library stops processes with signals.
+// This library controls processes with POSIX signals.
 [assembly: SupportedOSPlatform("linux")]

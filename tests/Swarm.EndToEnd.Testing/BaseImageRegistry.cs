@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>
-/// A registry on this machine with one image: the base of the container image. It replaces the image of Microsoft, which is on the
-/// internet. Its content comes from this machine: busybox, the C library and OpenSSL.
+/// A local registry that serves a stand-in for Microsoft's base image, so that container builds work offline. The image is assembled from
+/// this machine's busybox, C library and OpenSSL.
 /// </summary>
 public sealed partial class BaseImageRegistry : IAsyncDisposable
 {
@@ -45,11 +45,13 @@ public sealed partial class BaseImageRegistry : IAsyncDisposable
         _app.Run(SendAsync);
     }
 
-    /// <summary>Gets the name of the image.</summary>
+    /// <summary>Gets the image reference.</summary>
     public string Image { get; }
 
     /// <summary>Starts the registry.</summary>
-    /// <param name="withRuntime">True to add the .NET of this machine, and the user and the variables of the image for ASP.NET Core.</param>
+    /// <param name="withRuntime">
+    /// Whether to include the local .NET runtime, along with the ASP.NET Core image's user and environment variables.
+    /// </param>
     public static async Task<BaseImageRegistry> StartAsync(bool withRuntime = false)
     {
         var registry = new BaseImageRegistry(TestPorts.Take());
@@ -118,7 +120,7 @@ public sealed partial class BaseImageRegistry : IAsyncDisposable
 
     private static async Task<byte[]> CreateLayerAsync(bool withRuntime)
     {
-        // .NET loads OpenSSL while it runs. So the libraries of the program "openssl" are necessary, too.
+        // .NET loads OpenSSL at run time, so also include the libraries that the openssl executable links to.
         string runtime = Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "libcoreclr.so");
         ToolResult libraries = (await Tool.RunProgramAsync("ldd", null, runtime, "/usr/bin/openssl")).Succeeded();
         using var tar = new MemoryStream();
@@ -160,7 +162,7 @@ public sealed partial class BaseImageRegistry : IAsyncDisposable
 
     private static Task AddFileAsync(TarWriter writer, string path, string name)
     {
-        // The writer would store a symbolic link as a link.
+        // Resolve symbolic links, because TarWriter would store the link instead of its target.
         string file = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path;
         return writer.WriteEntryAsync(file, name);
     }

@@ -8,8 +8,8 @@ namespace Swarm.EndToEnd.Testing;
 /// <summary>Removes what a test created, so that the next test can use the same cluster.</summary>
 public static class ClusterCleanup
 {
-    /// <summary>Removes all services, waits until their tasks have ended, and removes all secrets and configs.</summary>
-    /// <param name="client">A client of the cluster.</param>
+    /// <summary>Removes all services, waits for their tasks to stop, and then removes all secrets and configs.</summary>
+    /// <param name="client">The cluster client.</param>
     public static async Task RemoveAllAsync(SwarmClient client)
     {
         var wait = new ServiceWaitOptions { Timeout = TestLimits.Hang };
@@ -29,7 +29,7 @@ public static class ClusterCleanup
         }
     }
 
-    // The managers can remove objects by themselves, for example old versions of a secret.
+    // Managers remove some objects automatically, such as old versions of a secret.
     private static async Task IgnoreMissingAsync(Func<Task> remove)
     {
         try
@@ -38,7 +38,7 @@ public static class ClusterCleanup
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {
-            // It is gone.
+            // Already removed.
         }
     }
 }

@@ -8,9 +8,8 @@ using Microsoft.CodeAnalysis.CSharp;
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>
-/// Compiles and runs the C# of documents. Each block becomes a new program with implicit usings. It runs in this process, which also
-/// collects its output.
-/// Declarations that the block needs are in a comment before it: <c>&lt;!-- given: ... --&gt;</c>.
+/// Compiles and runs the C# samples in the documentation. Each code block is compiled as a separate program with implicit usings and runs
+/// in-process with its output captured. Put any declarations it needs in a preceding <c>&lt;!-- given: ... --&gt;</c> comment.
 /// </summary>
 public static partial class DocumentedCode
 {
@@ -43,24 +42,24 @@ public static partial class DocumentedCode
         ]
     );
 
-    /// <summary>Gets whether a document contains C#.</summary>
-    /// <param name="document">The path of the document, relative to the root of the repository.</param>
+    /// <summary>Returns whether a document contains a C# code block.</summary>
+    /// <param name="document">The document path, relative to the repository root.</param>
     public static bool IsIn(string document) => Block().IsMatch(Read(document));
 
-    /// <summary>Gets the first block of C# in a document.</summary>
-    /// <param name="document">The path of the document, relative to the root of the repository.</param>
+    /// <summary>Gets the first C# code block in a document.</summary>
+    /// <param name="document">The document path, relative to the repository root.</param>
     public static string First(string document) => Block().Match(Read(document)).Groups["code"].Value;
 
-    /// <summary>Compiles all C# of a document and returns the errors; empty if there are none.</summary>
-    /// <param name="document">The path of the document, relative to the root of the repository.</param>
+    /// <summary>Compiles every C# code block in a document and returns the errors, or an empty string if there are none.</summary>
+    /// <param name="document">The document path, relative to the repository root.</param>
     public static string Problems(string document) =>
         string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m))));
 
-    /// <summary>Runs one block of C#.</summary>
-    /// <param name="document">The path of the document, relative to the root of the repository.</param>
-    /// <param name="words">A text that only this block contains.</param>
-    /// <param name="replaced">Replacements in the code, for example of paths, ports and images.</param>
-    /// <returns>The output of the program.</returns>
+    /// <summary>Runs a C# code block.</summary>
+    /// <param name="document">The document path, relative to the repository root.</param>
+    /// <param name="words">A substring that uniquely identifies the block.</param>
+    /// <param name="replaced">Substitutions to apply to the code, such as paths, ports and images.</param>
+    /// <returns>The program's console output.</returns>
     public static async Task<string> RunAsync(string document, string words, params (string From, string To)[] replaced)
     {
         Match block = Block().Matches(Read(document)).Single(m => m.Groups["code"].Value.Contains(words, StringComparison.Ordinal));
@@ -100,11 +99,11 @@ public static partial class DocumentedCode
             .Select(d => d.ToString());
     }
 
-    // The usings must come first. Types can follow at the end, as in every program. The lines between them become the method Main, which can
-    // use the given declarations.
+    // A block starts with using directives and may end with type declarations. The lines in between become the body of Main, with the
+    // "given" declarations in scope.
     private static string Program(string document, Match block)
     {
-        // A document can tell its readers to accept experimental packages in their project.
+        // Suppress the experimental API diagnostic if the document tells its readers to do so.
         bool acceptsExperiments = Read(document).Contains("add `SWARM001` to `NoWarn`", StringComparison.Ordinal);
         string given = block.Groups["given"].Value;
         string[] lines = block.Groups["code"].Value.Split('\n');

@@ -5,14 +5,14 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>
-/// Runs the shell commands of a page in <c>docs/</c> on a cluster of a test. The page selects the kind of cluster with a comment:
+/// Runs the shell commands from a guide in <c>docs/</c> against a test cluster. The guide selects the kind of cluster with a comment:
 /// <c>&lt;!-- commands: processes --&gt;</c>, <c>&lt;!-- commands: containers --&gt;</c> or <c>&lt;!-- commands: engines --&gt;</c>.
 /// </summary>
 /// <remarks>
-/// <para>All blocks run in one shell, in the order of the page. Each command must succeed.</para>
+/// <para>The blocks run in order in a single shell, and every command must succeed.</para>
 /// <para>
-/// <c>&lt;!-- until: COMMAND --&gt;</c> after a block waits until this command succeeds. Use it to check that the page is right.
-/// <c>&lt;!-- not run: REASON --&gt;</c> before a block leaves it out.
+/// To verify a block's effect, follow it with <c>&lt;!-- until: COMMAND --&gt;</c>, which retries the command until it succeeds.
+/// To skip a block, precede it with <c>&lt;!-- not run: REASON --&gt;</c>.
 /// </para>
 /// </remarks>
 public static partial class DocumentedPage
@@ -33,9 +33,9 @@ public static partial class DocumentedPage
         }
         """;
 
-    /// <summary>Gets the pages whose commands need a kind of cluster.</summary>
+    /// <summary>Finds the guides that require the specified kind of cluster.</summary>
     /// <param name="kind"><c>processes</c>, <c>containers</c> or <c>engines</c>.</param>
-    /// <returns>The paths, relative to the root of the repository.</returns>
+    /// <returns>The paths, relative to the repository root.</returns>
     public static IReadOnlyList<string> Find(string kind) =>
         [
             .. Directory
@@ -45,11 +45,13 @@ public static partial class DocumentedPage
                 .Select(static file => "docs/guides/" + Path.GetFileName(file)),
         ];
 
-    /// <summary>Creates a script that runs all commands of a page.</summary>
-    /// <param name="document">The path of the page, relative to the root of the repository.</param>
-    /// <param name="directory">An empty directory. It replaces <c>/tmp</c> and gets the programs in <c>bin</c>.</param>
-    /// <param name="replaced">Replacements in the commands, for example of an image.</param>
-    /// <returns>The script for bash. It needs the variable <c>SWARM_SOCKET</c>.</returns>
+    /// <summary>Creates a script that runs a guide's commands.</summary>
+    /// <param name="document">The guide's path, relative to the repository root.</param>
+    /// <param name="directory">
+    /// An empty directory to use in place of <c>/tmp</c>. Launcher scripts are written to its <c>bin</c> subdirectory.
+    /// </param>
+    /// <param name="replaced">Substitutions to apply to the commands, such as image names.</param>
+    /// <returns>A bash script that expects <c>SWARM_SOCKET</c> to be set.</returns>
     public static string CreateScript(string document, string directory, params (string From, string To)[] replaced)
     {
         Launcher.CreateAll(directory);

@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>
-/// Runs the shell commands of documents in a temporary directory, with the programs in <c>bin</c>. It replaces the port by a free port. It
-/// never waits between two commands, as if a reader had pasted them.
+/// Runs shell commands from the documentation in a temporary directory, with the executables in <c>bin</c> and a free port in place of the
+/// documented one. Commands run back to back, as if pasted by a reader.
 /// </summary>
 public sealed partial class DocumentedShell : IDisposable
 {
@@ -16,9 +16,9 @@ public sealed partial class DocumentedShell : IDisposable
     /// <summary>Gets the directory that replaces /tmp.</summary>
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("swarm-doc-").FullName;
 
-    /// <summary>Gets the blocks of shell commands in a chapter.</summary>
-    /// <param name="document">The path of the document, relative to the root of the repository.</param>
-    /// <param name="heading">The heading of the chapter.</param>
+    /// <summary>Gets the shell code blocks in a document section.</summary>
+    /// <param name="document">The document path, relative to the repository root.</param>
+    /// <param name="heading">The section heading.</param>
     public static string[] Blocks(string document, string heading)
     {
         string text = File.ReadAllText(Path.Combine(Tool.Root, document));
@@ -28,7 +28,7 @@ public sealed partial class DocumentedShell : IDisposable
         return [.. Block().Matches(chapter).Select(m => m.Groups[1].Value)];
     }
 
-    /// <summary>Gets the commands of the quick start in the README, without its first command: the tests have built the programs.</summary>
+    /// <summary>Gets the README's quick start commands, omitting the build step because the executables are already built.</summary>
     public static string QuickStart()
     {
         const string Build = "./run.sh --build\n";
@@ -38,7 +38,7 @@ public sealed partial class DocumentedShell : IDisposable
             : throw new InvalidOperationException($"The quick start must begin with {Build}");
     }
 
-    /// <summary>Runs commands. Stops with an error if a command fails.</summary>
+    /// <summary>Runs commands, stopping at the first failure.</summary>
     public async Task<ToolResult> RunAsync(string commands, IReadOnlyDictionary<string, string>? env = null)
     {
         string file = Path.Combine(Directory, "commands.sh");

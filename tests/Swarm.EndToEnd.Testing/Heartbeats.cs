@@ -5,16 +5,16 @@ using Swarm.Core;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>Sets the heartbeat period of clusters. A node is DOWN three periods after its last heartbeat.</summary>
+/// <summary>Configures a cluster's heartbeat period. A node is marked DOWN three periods after its last heartbeat.</summary>
 public static class Heartbeats
 {
     /// <summary>
-    /// The period for tests that need no DOWN node. On a busy machine, heartbeats can be many seconds late. With the default period, the
-    /// managers would then replace healthy tasks.
+    /// The period for tests that don't need a node to go DOWN. A busy machine can delay heartbeats by many seconds, which with the default
+    /// period would cause healthy tasks to be replaced.
     /// </summary>
     public static readonly TimeSpan LongPeriod = TimeSpan.FromMinutes(1);
 
-    /// <summary>Sets the period. Each node uses it after its next heartbeat.</summary>
+    /// <summary>Sets the heartbeat period. Each node picks it up on its next heartbeat.</summary>
     public static async Task SetHeartbeatPeriodAsync(this SwarmClient client, TimeSpan period)
     {
         string cluster = (await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).Id;

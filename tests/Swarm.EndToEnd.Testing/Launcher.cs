@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>Creates the folder <c>bin</c> with the programs that documents use.</summary>
+/// <summary>Creates a <c>bin</c> directory with launcher scripts for the executables used in the documentation.</summary>
 internal static class Launcher
 {
     private const UnixFileMode Everybody =
@@ -13,8 +13,8 @@ internal static class Launcher
         | UnixFileMode.OtherRead
         | UnixFileMode.OtherExecute;
 
-    /// <summary>Creates the programs. Tasks can run as the user nobody, who must be able to start them.</summary>
-    /// <param name="directory">The directory that gets the folder.</param>
+    /// <summary>Creates the scripts and makes them world-executable, because tasks may run as <c>nobody</c>.</summary>
+    /// <param name="directory">The directory in which to create <c>bin</c>.</param>
     public static void CreateAll(string directory)
     {
         File.SetUnixFileMode(directory, Everybody);

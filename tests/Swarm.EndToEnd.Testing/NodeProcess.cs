@@ -5,7 +5,7 @@ using System.Runtime.InteropServices;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>A process of swarmd or of another program, which tests can stop in several ways.</summary>
+/// <summary>A child process, typically swarmd, that tests can pause, stop or kill.</summary>
 public sealed partial class NodeProcess : IAsyncDisposable
 {
     private const int Interrupt = 2;
@@ -23,7 +23,7 @@ public sealed partial class NodeProcess : IAsyncDisposable
 
     public int Pid => _process.Id;
 
-    /// <summary>Gets whether the process runs.</summary>
+    /// <summary>Gets whether the process is running.</summary>
     public bool IsRunning => !_process.HasExited;
 
     public static NodeProcess Start(params string[] args) => StartProgram(Tool.Path("swarmd"), [], args);
@@ -31,11 +31,13 @@ public sealed partial class NodeProcess : IAsyncDisposable
     public static NodeProcess StartProgram(string path, IEnumerable<KeyValuePair<string, string>> env, params string[] args) =>
         StartProgram(static start => start(), path, env, args);
 
-    /// <summary>Starts a program in the environment of another thread, for example in its network namespace.</summary>
-    /// <param name="run">Runs the start on this thread. Everything else runs on the calling thread: reading the output can create threads for
-    /// the thread pool, and these would stay in the namespace.</param>
-    /// <param name="path">The program.</param>
-    /// <param name="env">More environment variables.</param>
+    /// <summary>Starts a process from another thread, for example to inherit that thread's network namespace.</summary>
+    /// <param name="run">
+    /// Invokes the start action on the other thread. Everything else stays on the calling thread, because reading the output can spawn
+    /// thread pool threads, which would remain in the namespace.
+    /// </param>
+    /// <param name="path">The path to the executable.</param>
+    /// <param name="env">Additional environment variables.</param>
     /// <param name="args">The arguments.</param>
     public static NodeProcess StartProgram(
         Action<Action> run,
@@ -71,7 +73,7 @@ public sealed partial class NodeProcess : IAsyncDisposable
         return node;
     }
 
-    /// <summary>Waits until the process ends without a signal from the test.</summary>
+    /// <summary>Waits for the process to exit and returns its output.</summary>
     public async Task<string> WaitForExitAsync()
     {
         using var limit = new CancellationTokenSource(TestLimits.Hang);
@@ -89,20 +91,20 @@ public sealed partial class NodeProcess : IAsyncDisposable
         return Output;
     }
 
-    /// <summary>Sends SIGKILL. The node ends, but its tasks continue to run.</summary>
+    /// <summary>Sends SIGKILL, which terminates the node but leaves its tasks running.</summary>
     public async Task KillAsync()
     {
         _process.Kill();
         await WaitForExitAsync();
     }
 
-    /// <summary>Sends SIGSTOP. The process pauses, and its connections stay open.</summary>
+    /// <summary>Sends SIGSTOP, which suspends the process but leaves its connections open.</summary>
     public void Pause() => _ = Kill(_process.Id, Stop);
 
-    /// <summary>Sends SIGCONT. The process continues.</summary>
+    /// <summary>Sends SIGCONT to resume the process.</summary>
     public void Resume() => _ = Kill(_process.Id, Continue);
 
-    /// <summary>Sends SIGINT, as Ctrl-C does, and waits until the process ends.</summary>
+    /// <summary>Sends SIGINT (Ctrl+C) and waits for the process to exit.</summary>
     public async Task<int> InterruptAsync()
     {
         _ = Kill(_process.Id, Interrupt);
@@ -110,7 +112,7 @@ public sealed partial class NodeProcess : IAsyncDisposable
         return _process.ExitCode;
     }
 
-    /// <summary>Sends SIGTERM and waits until the process ends.</summary>
+    /// <summary>Sends SIGTERM and waits for the process to exit.</summary>
     public async Task<int> StopAsync()
     {
         if (!_process.HasExited)

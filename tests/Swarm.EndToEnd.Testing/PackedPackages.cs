@@ -5,21 +5,21 @@ using Xunit;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>All packages, created by <c>eng/release/pack.sh</c> from the last build. The script also checks them.</summary>
+/// <summary>A fixture that runs <c>eng/release/pack.sh</c> to create and validate all NuGet packages from the latest build.</summary>
 public sealed class PackedPackages : IAsyncLifetime
 {
     /// <summary>The name of the test collection.</summary>
     public const string Name = "packages";
 
-    /// <summary>The web address of the repository in the packages.</summary>
+    /// <summary>The repository URL embedded in the packages.</summary>
     public const string RepositoryUrl = "https://github.com/example/swarm";
 
-    /// <summary>The version of the packages. NuGet keeps packages by their version. So this version must never be published.</summary>
+    /// <summary>The package version. It must never be published, because NuGet caches packages by version.</summary>
     public const string Version = "0.0.0-test";
 
     private Task? _templates;
 
-    /// <summary>Gets environment variables for <c>dotnet</c>. No process of a build remains after its end.</summary>
+    /// <summary>Gets the environment variables for <c>dotnet</c>. Build servers are disabled so that no process outlives a build.</summary>
     public static IReadOnlyDictionary<string, string> Variables { get; } =
         new Dictionary<string, string>
         {
@@ -32,23 +32,26 @@ public sealed class PackedPackages : IAsyncLifetime
     /// <summary>Gets a temporary directory, which is deleted after the tests.</summary>
     public string Home { get; } = Directory.CreateTempSubdirectory("swarm-packages-").FullName;
 
-    /// <summary>Gets the directory with the packages.</summary>
+    /// <summary>Gets the package output directory.</summary>
     public string Packages => Path.Combine(Home, "packages");
 
     /// <summary>
-    /// Gets environment variables for <c>dotnet</c> in a project that uses the packages. NuGet stores them only in <see cref="Home"/>.
+    /// Gets the <c>dotnet</c> environment variables for a project that consumes the packages. They keep the NuGet cache under
+    /// <see cref="Home"/>.
     /// </summary>
     public IReadOnlyDictionary<string, string> ProjectVariables =>
         new Dictionary<string, string>(Variables)
         {
             ["RestorePackagesPath"] = Path.Combine(Home, "cache"),
 
-            // The build of this repository has stored the packages of other projects here.
+            // Reuse the third-party packages that were restored when this repository was built.
             ["RestoreFallbackFolders"] = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
                 ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages"),
         };
 
-    /// <summary>Gets <see cref="ProjectVariables"/> for a developer with templates of their own. So nothing remains on this machine.</summary>
+    /// <summary>
+    /// Gets <see cref="ProjectVariables"/> plus an isolated CLI home directory, so that installing templates leaves nothing behind.
+    /// </summary>
     public IReadOnlyDictionary<string, string> DeveloperVariables =>
         new Dictionary<string, string>(ProjectVariables)
         {
@@ -59,7 +62,7 @@ public sealed class PackedPackages : IAsyncLifetime
             ["RestoreSources"] = Packages,
         };
 
-    /// <summary>Gets the response of an application, or the error.</summary>
+    /// <summary>Gets the response body, or the error message if the request fails.</summary>
     public static async Task<string> GetAsync(HttpClient http, string url)
     {
         try
@@ -72,7 +75,9 @@ public sealed class PackedPackages : IAsyncLifetime
         }
     }
 
-    /// <summary>Runs a shell command with <see cref="DeveloperVariables"/>. It must succeed. The argument is <c>$0</c>.</summary>
+    /// <summary>
+    /// Runs a shell command with <see cref="DeveloperVariables"/> and throws if it fails. The argument is passed as <c>$0</c>.
+    /// </summary>
     public async Task<ToolResult> RunAsync(string command, string argument) =>
         (await Tool.RunLongProgramAsync("bash", DeveloperVariables, "-c", command, argument)).Succeeded();
 
@@ -88,7 +93,7 @@ public sealed class PackedPackages : IAsyncLifetime
     /// <summary>Gets the path of a package.</summary>
     public string PathOf(string package) => Path.Combine(Packages, $"{package}.{Version}.nupkg");
 
-    /// <summary>Reads a text file of a package.</summary>
+    /// <summary>Reads a text file from a package.</summary>
     public static string Read(string packagePath, string file)
     {
         using ZipArchive package = ZipFile.OpenRead(packagePath);

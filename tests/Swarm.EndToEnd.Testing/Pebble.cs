@@ -3,7 +3,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>Pebble, the authority for tests of Let's Encrypt, with its DNS server. It rejects 30 % of all valid nonces.</summary>
+/// <summary>Runs Pebble, the Let's Encrypt test CA, and its DNS server. Pebble is configured to reject 30% of valid nonces.</summary>
 public sealed class Pebble : IAsyncDisposable
 {
     private readonly Func<string[], string[]> _inNetwork;
@@ -14,12 +14,12 @@ public sealed class Pebble : IAsyncDisposable
     private readonly NodeProcess _dns;
     private readonly NodeProcess _authority;
 
-    /// <summary>Starts the programs. Then call <see cref="WaitAsync"/>.</summary>
-    /// <param name="directory">A directory for their files.</param>
-    /// <param name="address">The address to which all names lead at first.</param>
-    /// <param name="httpPort">The port that gets the challenges.</param>
-    /// <param name="validSeconds">The validity of the certificates.</param>
-    /// <param name="inNetwork">Changes a command, so that it runs in another network namespace.</param>
+    /// <summary>Starts both servers. Call <see cref="WaitAsync"/> before using them.</summary>
+    /// <param name="directory">The directory for configuration and certificate files.</param>
+    /// <param name="address">The address that all host names initially resolve to.</param>
+    /// <param name="httpPort">The port on which HTTP challenges are validated.</param>
+    /// <param name="validSeconds">The lifetime of issued certificates, in seconds.</param>
+    /// <param name="inNetwork">Wraps a command to run it in another network namespace.</param>
     public Pebble(string directory, string address, int httpPort, int validSeconds, Func<string[], string[]>? inNetwork = null)
     {
         _directory = directory;
@@ -69,18 +69,18 @@ public sealed class Pebble : IAsyncDisposable
         );
     }
 
-    /// <summary>Gets the address of the authority's directory.</summary>
+    /// <summary>Gets the ACME directory URL.</summary>
     public string Url => $"https://127.0.0.1:{_port}/dir";
 
-    /// <summary>Gets the file with the root for connections to the authority.</summary>
+    /// <summary>Gets the path to the root certificate to trust when connecting to the CA.</summary>
     public string TlsRoot => PathOf("tls-root.pem");
 
-    /// <summary>Gets the file with the root of the certificates that the authority issues.</summary>
+    /// <summary>Gets the path to the root certificate that issued certificates chain to.</summary>
     public string IssuingRoot => PathOf("issuing-root.pem");
 
     public string Output => _authority.Output;
 
-    /// <summary>Waits until both programs respond.</summary>
+    /// <summary>Waits until both servers respond.</summary>
     public Task WaitAsync() =>
         Eventually.TrueAsync(
             "pebble responds",
@@ -91,7 +91,7 @@ public sealed class Pebble : IAsyncDisposable
             () => Task.FromResult($"{_dns.Output}\n{Output}")
         );
 
-    /// <summary>Lets all names lead to another address.</summary>
+    /// <summary>Changes the address that all host names resolve to.</summary>
     public Task SetAddressAsync(string address) =>
         Eventually.TrueAsync("the DNS server responds", () =>
             CurlAsync("-d", $$"""{"ip":"{{address}}"}""", $"http://127.0.0.1:{_dnsManagement}/set-default-ipv4")

@@ -3,10 +3,10 @@ using Swarm.Client;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>A manager and workers as processes, in a temporary directory.</summary>
+/// <summary>A test cluster whose manager and workers run as separate processes and keep their state in a temporary directory.</summary>
 public sealed class ProcessCluster : IAsyncDisposable
 {
-    // Other users have no access to the temporary directory.
+    // Run tasks as the current user, because other users can't access the temporary directory.
     private static readonly string[] Processes = ["--executor", "process", "--process-user", Environment.UserName];
     private readonly List<NodeProcess> _nodes = [];
     private readonly Func<string, string[]> _executor;
@@ -38,11 +38,10 @@ public sealed class ProcessCluster : IAsyncDisposable
     public static int FirstOfFreePorts(int count) => TestPorts.TakeConsecutive(count);
 
     /// <summary>Starts a manager and workers, and waits until all nodes are READY.</summary>
-    /// <param name="workers">The number of workers. The manager is node-1, the first worker is node-2.</param>
-    /// <param name="executor">Gets the arguments of a node that select its executor. The parameter is the name of the node. Default:
-    /// processes.</param>
-    /// <param name="environment">Gets more environment variables for a node. The parameter is the name of the node. Default: none.</param>
-    /// <param name="heartbeatPeriod">The heartbeat period of the nodes. Default: <see cref="Heartbeats.LongPeriod"/>.</param>
+    /// <param name="workers">The number of workers. They are numbered from node-2, as the manager is node-1.</param>
+    /// <param name="executor">Maps a node name to the arguments that select its executor. Defaults to the process executor.</param>
+    /// <param name="environment">Optionally maps a node name to additional environment variables.</param>
+    /// <param name="heartbeatPeriod">The node heartbeat period. Defaults to <see cref="Heartbeats.LongPeriod"/>.</param>
     public static async Task<ProcessCluster> StartAsync(
         int workers,
         Func<string, string[]>? executor = null,
@@ -109,7 +108,9 @@ public sealed class ProcessCluster : IAsyncDisposable
 
     public Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Eventually.TrueAsync(what, condition, StateAsync);
 
-    /// <summary>Waits until nodes are READY and have names. If its executor is slow, a new node reports its name later.</summary>
+    /// <summary>
+    /// Waits until the specified number of nodes are READY and have reported their names, which a slow executor can delay.
+    /// </summary>
     public Task WaitForNodesAsync(int nodes) =>
         WaitUntilAsync($"{nodes} nodes are READY", async () =>
             (await CtlAsync("node", "ls")).Rows.Count(r => r.Contains("READY") && r[1] != "ACCEPTED") == nodes
@@ -120,7 +121,7 @@ public sealed class ProcessCluster : IAsyncDisposable
             (await CtlAsync("service", "ls")).Rows.Any(r => r[1] == service && r[3] == replicas)
         );
 
-    /// <summary>Gets the tasks of a service that run and should run: id, name (service.slot) and node.</summary>
+    /// <summary>Gets the ID, name (service.slot) and node of each task in a service whose desired and actual states are RUNNING.</summary>
     public async Task<List<(string Id, string Name, string Node)>> RunningAsync(string service) =>
         [
             .. (await CtlAsync("task", "ls"))

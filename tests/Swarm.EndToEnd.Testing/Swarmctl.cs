@@ -4,17 +4,18 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>Runs swarmctl inside this process. Tests poll often, and starting a program takes much longer than the command
-/// itself.</summary>
+/// <summary>
+/// Runs swarmctl in-process, because tests poll frequently and process startup takes much longer than the command itself.
+/// </summary>
 public static class Swarmctl
 {
-    /// <summary>Runs a command. It must end within <see cref="TestLimits.Hang"/>.</summary>
-    /// <param name="socket">The control socket of a manager.</param>
-    /// <param name="args">The arguments of swarmctl.</param>
+    /// <summary>Runs a command, timing out after <see cref="TestLimits.Hang"/>.</summary>
+    /// <param name="socket">The manager's control socket.</param>
+    /// <param name="args">The command-line arguments.</param>
     public static Task<ToolResult> RunAsync(string socket, params string[] args) =>
         RunAsync(static path => new SwarmClient(path), ["--socket", socket, .. args]);
 
-    /// <summary>Runs a command with an existing client, for example the client of an in-process cluster.</summary>
+    /// <summary>Runs a command with an existing client, such as one for an in-process cluster.</summary>
     public static Task<ToolResult> RunAsync(SwarmClient client, params string[] args) => RunAsync(_ => client, args);
 
     private static async Task<ToolResult> RunAsync(Func<string, SwarmClient> connect, string[] args)

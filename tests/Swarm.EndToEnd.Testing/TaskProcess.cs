@@ -2,12 +2,12 @@
 namespace Swarm.EndToEnd.Testing;
 
 /// <summary>
-/// A running process "sleep" of a task. Its environment contains the id of the task. Tests compare these processes with the state of the
-/// manager.
+/// A task's running <c>sleep</c> process, identified by the task ID in its environment. Tests compare these processes with the manager's
+/// state.
 /// </summary>
 public sealed record TaskProcess(int Pid, string TaskId, string TaskDirectory)
 {
-    /// <summary>Gets the processes of all nodes that have their state below a directory.</summary>
+    /// <summary>Finds the task processes of all nodes whose state is stored under a directory.</summary>
     public static List<TaskProcess> AllUnder(string directory)
     {
         var found = new List<TaskProcess>();
@@ -33,18 +33,18 @@ public sealed record TaskProcess(int Pid, string TaskId, string TaskDirectory)
             }
             catch (IOException)
             {
-                // The process has already ended.
+                // The process has already exited.
             }
             catch (UnauthorizedAccessException)
             {
-                // The process belongs to another user, or has already ended.
+                // The process belongs to another user or has already exited.
             }
         }
 
         return found;
     }
 
-    /// <summary>Kills these processes. Tasks still run if their node was killed and did not start again.</summary>
+    /// <summary>Kills the task processes under a directory, such as those orphaned by a node that was killed and never restarted.</summary>
     public static void KillAllUnder(string directory)
     {
         foreach (TaskProcess left in AllUnder(directory))
@@ -56,7 +56,7 @@ public sealed record TaskProcess(int Pid, string TaskId, string TaskDirectory)
             }
             catch (ArgumentException)
             {
-                // The process has already ended.
+                // The process has already exited.
             }
         }
     }

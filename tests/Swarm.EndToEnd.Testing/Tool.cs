@@ -16,15 +16,15 @@ public static class Tool
     /// <summary>Fails early, with build instructions, if a program that a script will launch has not been built.</summary>
     public static void RequireBuilt(string name) => _ = Path(name);
 
-    /// <summary>Runs a sample and waits until it ends.</summary>
+    /// <summary>Runs a sample and waits for it to exit.</summary>
     public static Task<ToolResult> RunAsync(string name, IReadOnlyDictionary<string, string>? env, params string[] args) =>
         RunProgramAsync(Path(name), env, args);
 
-    /// <summary>Runs a program. It must end within <see cref="TestLimits.Hang"/>.</summary>
+    /// <summary>Runs a program, timing out after <see cref="TestLimits.Hang"/>.</summary>
     public static Task<ToolResult> RunProgramAsync(string program, IReadOnlyDictionary<string, string>? env, params string[] args) =>
         RunProgramAsync(TestLimits.Hang, program, env, args);
 
-    /// <summary>Runs a program with many steps, for example a build. It must end within <see cref="TestLimits.LongRun"/>.</summary>
+    /// <summary>Runs a slow program, such as a build, timing out after <see cref="TestLimits.LongRun"/>.</summary>
     public static Task<ToolResult> RunLongProgramAsync(string program, IReadOnlyDictionary<string, string>? env, params string[] args) =>
         RunProgramAsync(TestLimits.LongRun, program, env, args);
 

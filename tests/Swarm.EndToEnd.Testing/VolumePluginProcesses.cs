@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Testing;
 
-/// <summary>One process of <c>samples/VolumePlugin</c> for each node. All of them use the same directory, like a network file system.</summary>
-/// <param name="directory">A directory for the sockets and for the volumes, which are in <c>shared/volumes</c>.</param>
+/// <summary>
+/// Runs one <c>samples/VolumePlugin</c> process per node. The processes share a directory to mimic a network file system.
+/// </summary>
+/// <param name="directory">The directory for sockets and volumes. Volumes are stored under <c>shared/volumes</c>.</param>
 public sealed class VolumePluginProcesses(string directory) : IAsyncDisposable
 {
     private readonly List<NodeProcess> _processes = [];
 
-    /// <summary>Starts the plugins, and waits until they listen. The first node is in the zone a, all others are in the zone b.</summary>
-    /// <param name="nodes">The names of the nodes.</param>
+    /// <summary>
+    /// Starts the plugins and waits until they are listening. The first node is in zone <c>a</c> and the rest are in zone <c>b</c>.
+    /// </summary>
+    /// <param name="nodes">The node names.</param>
     public async Task StartAsync(params string[] nodes)
     {
         foreach (string node in nodes)
@@ -34,7 +38,7 @@ public sealed class VolumePluginProcesses(string directory) : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the arguments of swarmd that add the plugin with the name <c>files</c>.</summary>
+    /// <summary>Gets the swarmd arguments that register the plugin as <c>files</c>.</summary>
     public string[] ArgumentsFor(string node) => ["--volume-plugin", $"files={SocketOf(node)}"];
 
     public async ValueTask DisposeAsync()

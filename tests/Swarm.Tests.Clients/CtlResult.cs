@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests.Clients;
 
-/// <summary>The result of a command line.</summary>
+/// <summary>The result of a swarmctl command.</summary>
 internal sealed record CtlResult(int Exit, string Output, string Error)
 {
     public CtlResult Succeeded()
@@ -12,7 +12,7 @@ internal sealed record CtlResult(int Exit, string Output, string Error)
     }
 
     /// <summary>
-    /// Checks that the command failed: one line of error with a text, no standard output, and the exit code of a failure.
+    /// Asserts that the command exited with code 1 and printed an error containing the given text, with no stack trace or standard output.
     /// </summary>
     public void FailedWith(string text)
     {

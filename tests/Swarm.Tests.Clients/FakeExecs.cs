@@ -7,17 +7,17 @@ using Swarm.Core;
 namespace Swarm.Tests.Clients;
 
 /// <summary>
-/// Runs a fake program in any task. The program writes its input in upper case, and its arguments as error output. Then it ends with exit
-/// code 3.
+/// Simulates exec in any task. The fake command echoes its input in uppercase, writes its arguments to standard error and exits with code
+/// 3.
 /// </summary>
 internal sealed class FakeExecs : TaskStreams.TaskStreamsBase
 {
-    /// <summary>The last program.</summary>
+    /// <summary>Gets the most recent exec request.</summary>
     public ExecStart? Program { get; private set; }
 
     public List<TerminalSize> Sizes { get; } = [];
 
-    /// <summary>Completes when the client has disconnected before the program has ended.</summary>
+    /// <summary>Completes if the client disconnects before the command exits.</summary>
     public TaskCompletionSource Disconnected { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public override async Task Open(

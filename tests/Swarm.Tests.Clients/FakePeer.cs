@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>A service that reports the id of the manager's node.</summary>
+/// <summary>A fake peer service that reports the manager's node ID.</summary>
 internal sealed class FakePeer(string nodeId) : Api.Ext.Peer.PeerBase
 {
     public override Task<CapabilitiesResponse> Capabilities(CapabilitiesRequest request, ServerCallContext context) =>

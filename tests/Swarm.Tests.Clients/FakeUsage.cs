@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>A service that returns a fixed report about the use of tasks, and then waits.</summary>
+/// <summary>A fake service that sends a fixed resource usage report and then keeps the stream open.</summary>
 internal sealed class FakeUsage(UsageReport report) : Usage.UsageBase
 {
     public ReadUsageRequest? Asked { get; private set; }

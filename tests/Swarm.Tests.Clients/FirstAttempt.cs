@@ -5,7 +5,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>The first attempt of each write runs the function, which can send the call. Then the connection breaks.</summary>
+/// <summary>Fails the first attempt of each write with a connection error, after running a callback that may forward the call.</summary>
 internal sealed class FirstAttempt(Func<Func<Task>, Task> run) : Interceptor
 {
     private readonly HashSet<string> _keys = [];

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests.Clients;
 
-/// <summary>A simulated clock. The time changes only when someone waits: then it immediately jumps to the end of the wait.</summary>
+/// <summary>A fake clock that advances only when a timer is created, jumping straight to its due time.</summary>
 internal sealed class JumpingTime(DateTimeOffset start) : TimeProvider
 {
     private readonly Lock _lock = new();

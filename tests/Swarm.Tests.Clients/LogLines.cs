@@ -4,7 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>A log service that returns fixed lines and stores the requests.</summary>
+/// <summary>A fake log service that returns fixed lines and records the last request.</summary>
 internal sealed class LogLines(params LogMessage[] lines) : Logs.LogsBase
 {
     public SubscribeLogsRequest? Asked { get; private set; }

@@ -4,16 +4,18 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>A service for images on nodes. The nodes exist only here.</summary>
+/// <summary>A fake image service backed by in-memory nodes.</summary>
 internal sealed class NodeImages : Api.Ext.Images.ImagesBase
 {
-    /// <summary>Gets the images of each node, by the id of the node.</summary>
+    /// <summary>Gets each node's images, keyed by node ID.</summary>
     public SortedDictionary<string, List<NodeImage>> Nodes { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the nodes that fail, with the error.</summary>
+    /// <summary>Gets the errors that nodes should return, keyed by node ID.</summary>
     public Dictionary<string, string> Errors { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets or sets the check of each archive. It returns the error of the nodes, or an empty text.</summary>
+    /// <summary>
+    /// Gets or sets a callback that validates each archive and returns the error for nodes to report, or an empty string.
+    /// </summary>
     public Func<byte[], string> Check { get; set; } = static _ => "";
 
     /// <summary>Gets the archives that were sent.</summary>

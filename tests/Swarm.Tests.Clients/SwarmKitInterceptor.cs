@@ -4,7 +4,7 @@ using Grpc.Core.Interceptors;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>Rejects calls that SwarmKit's managers do not have. So a client uses the calls that all managers have.</summary>
+/// <summary>Rejects extension RPCs as a SwarmKit manager would, forcing the client to fall back to the standard API.</summary>
 internal sealed class SwarmKitInterceptor : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

@@ -17,7 +17,7 @@ using Swarm.Store;
 
 namespace Swarm.Tests.Clients;
 
-/// <summary>The control API of a manager without controllers, with a client over the in-memory transport.</summary>
+/// <summary>Hosts a manager's control API, without controllers, and connects a client over the in-memory transport.</summary>
 internal sealed class TestManager : IAsyncDisposable
 {
     private const string Socket = "unix:///swarm.sock";
@@ -49,7 +49,7 @@ internal sealed class TestManager : IAsyncDisposable
         Writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _proposer, [], mailbox, seed: 1);
         _watch = new WatchService(Writer, new ThreadPoolMailboxFactory(TimeProvider.System).Create("watch"), watches);
 
-        // These two are not started, so the leases of a test never expire.
+        // The lease and claim services are not started, so leases never expire during a test.
         FeatureContext jobs = JobFeatureContext.Create(Writer);
         _leases = new LeaseRenewals(jobs, mailbox, static (_, _) => Task.CompletedTask, NullLogger.Instance);
         _claims = new ClaimService(jobs, _leases, mailbox, _ => Task.FromResult(Writer.Committed), NullLogger.Instance);
@@ -79,14 +79,14 @@ internal sealed class TestManager : IAsyncDisposable
 
     public static DateTimeOffset Now { get; } = DateTimeOffset.UtcNow;
 
-    /// <summary>Gets or sets the standard input of the next command line.</summary>
+    /// <summary>Gets or sets the standard input for the next command.</summary>
     public string Input { get; set; } = "";
 
     public SimulatedCertificateIssuer Issuer { get; }
 
     public Google.Protobuf.ByteString RootPem { get; }
 
-    /// <summary>Gets the key of the root certificate.</summary>
+    /// <summary>Gets the root certificate's private key.</summary>
     public Google.Protobuf.ByteString RootKey { get; }
 
     public JumpingTime Time { get; } = new(Now);
@@ -95,7 +95,7 @@ internal sealed class TestManager : IAsyncDisposable
 
     public ServiceAdmission Admission { get; } = new(SwarmManager.DefaultFeatures, new ManagerStatusList());
 
-    /// <summary>Gets the images of the nodes.</summary>
+    /// <summary>Gets the fake image service.</summary>
     public NodeImages Images { get; } = new();
 
     public SwarmClient Client { get; }
@@ -126,10 +126,10 @@ internal sealed class TestManager : IAsyncDisposable
         where T : class, IStoreObject => WriteAsync(tx => tx.Create(o));
 
     /// <summary>
-    /// Creates the services next-0, next-1 and so on until a condition is true. Use it for a watch that starts at an unknown time, because it
-    /// does not report earlier services.
+    /// Creates services next-0, next-1 and so on until a condition is met. Use this when you can't tell when a watch starts, since it
+    /// misses services created earlier.
     /// </summary>
-    /// <param name="text">The text of the condition, for the error if it stays false.</param>
+    /// <param name="text">The condition's source text, used in the timeout message.</param>
     public async Task CreateServicesUntilAsync(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string text = "")
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
@@ -142,10 +142,10 @@ internal sealed class TestManager : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a command line of swarmctl against this manager.</summary>
+    /// <summary>Runs a swarmctl command against this manager.</summary>
     public Task<CtlResult> CtlAsync(params string[] arguments) => CtlAsync(TestContext.Current.CancellationToken, arguments);
 
-    /// <summary>Runs a command line of swarmctl against this manager. The token can interrupt it.</summary>
+    /// <summary>Runs a cancelable swarmctl command against this manager.</summary>
     public async Task<CtlResult> CtlAsync(CancellationToken interrupt, params string[] arguments)
     {
         using var output = new StringWriter { NewLine = "\n" };

@@ -72,7 +72,7 @@ internal static class TestObjects
         return task;
     }
 
-    /// <summary>Changes a task to a replaced task.</summary>
+    /// <summary>Marks a task as replaced and sets its creation time.</summary>
     public static ClusterTask Ended(ClusterTask task, int secondsAgo)
     {
         task.DesiredState = TaskState.Shutdown;

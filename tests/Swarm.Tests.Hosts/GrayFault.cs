@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests.Hosts;
 
-/// <summary>Ways in which the network around one machine, the victim, can half work.</summary>
+/// <summary>Partial network failures centered on one machine, the victim.</summary>
 public enum GrayFault
 {
     /// <summary>The victim and one other machine cannot reach each other.</summary>
@@ -16,7 +16,7 @@ public enum GrayFault
     /// <summary>Large messages between the victim and one other machine are lost.</summary>
     MtuOnOnePath,
 
-    /// <summary>Nobody can connect to the victim, whose own connections work.</summary>
+    /// <summary>The victim cannot accept connections, but its outbound connections work.</summary>
     ClosedPort,
 
     /// <summary>All open connections in the cluster go silent. New ones work.</summary>
@@ -24,7 +24,7 @@ public enum GrayFault
     ForgetOutgoing,
     ForgetIncoming,
 
-    // From here on, the victim is sick: no working path leads to it.
+    // The remaining faults cut the victim off, so it is not expected to keep working.
     MtuInbound,
     MtuOutbound,
     MtuBothWays,

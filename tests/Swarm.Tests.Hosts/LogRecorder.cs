@@ -4,12 +4,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>Keeps the log lines of the level Information and above. Thread-safe.</summary>
+/// <summary>Records log messages at Information level and above. This type is thread-safe.</summary>
 internal sealed class LogRecorder : ILoggerProvider, ILogger
 {
     public ConcurrentQueue<string> Lines { get; } = new();
 
-    /// <summary>Waits until a log line contains a text.</summary>
+    /// <summary>Waits for a log line that contains the specified text.</summary>
     public Task LineAsync(string words) =>
         Eventually.TrueAsync(
             () => Lines.Any(l => l.Contains(words, StringComparison.Ordinal)),
@@ -34,6 +34,6 @@ internal sealed class LogRecorder : ILoggerProvider, ILogger
 
     public void Dispose()
     {
-        // A host disposes its log providers, but a test can start several hosts.
+        // Each host disposes its logger providers, but a test may share this one across several hosts.
     }
 }

@@ -2,25 +2,25 @@
 namespace Swarm.Tests.Hosts;
 
 /// <summary>A random sequence of actions in a simulation.</summary>
-/// <param name="Seed">The seed of the actions and of all other random choices.</param>
-/// <param name="Kept">The indexes of the actions to execute, from 0. The others are left out.</param>
+/// <param name="Seed">The seed for the actions and all other random choices.</param>
+/// <param name="Kept">The zero-based indexes of the actions to run. The rest are skipped.</param>
 internal abstract record Scenario(ulong Seed, IReadOnlyList<int> Kept)
 {
     /// <summary>Gets the name of the simulation in <c>eng/checks/simulate.sh</c>.</summary>
     public abstract string Name { get; }
 
     /// <summary>Runs the scenario.</summary>
-    /// <param name="keepsLogs">True if the history contains the logs of the nodes.</param>
+    /// <param name="keepsLogs">Whether to include node logs in the history.</param>
     public abstract SimulatedResult Run(bool keepsLogs = false);
 
-    /// <summary>Leaves out actions, as long as the scenario still fails.</summary>
-    /// <returns>A scenario that fails, possibly with another error. It is usually much shorter.</returns>
+    /// <summary>Minimizes a failing scenario by removing actions that aren't needed to make it fail.</summary>
+    /// <returns>A scenario, usually much shorter, that still fails, though possibly with a different error.</returns>
     public Scenario Shrink()
     {
         Scenario shortest = this;
         for (int size = (Kept.Count + 1) / 2; size > 0; size /= 2)
         {
-            // Start at the end. Then the positions of the earlier actions stay the same.
+            // Iterate backward so that removals don't shift the actions still to be tried.
             for (int end = shortest.Kept.Count; end > 0; end -= size)
             {
                 int start = Math.Max(0, end - size);

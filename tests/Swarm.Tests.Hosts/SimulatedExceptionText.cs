@@ -3,7 +3,9 @@ using Swarm.Jobs;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>Gives each exception the same frame. The real ones depend on the JIT compiler, so a run could not be repeated.</summary>
+/// <summary>
+/// Gives every exception the same stack trace. Real traces depend on the JIT compiler and would make runs nondeterministic.
+/// </summary>
 internal sealed class SimulatedExceptionText : ExceptionText
 {
     protected override string? GetFrames(Exception error) => "   at Simulation.Run()";

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>Writes the log of a simulated node into the history of the simulation.</summary>
+/// <summary>Forwards a simulated node's log messages to the simulation history.</summary>
 /// <param name="write">Receives each message.</param>
 internal sealed class SimulatedLoggers(Action<string> write) : ILoggerFactory, ILogger
 {

@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>A machine of a <see cref="SimulatedWorld{TMachine}"/>, with the program since its last start.</summary>
+/// <summary>A machine in a <see cref="SimulatedWorld{TMachine}"/> and its most recently started application.</summary>
 internal class SimulatedMachine(string name, IPAddress address)
 {
     public SimulatedMachine(string name, int number)
@@ -22,14 +22,14 @@ internal class SimulatedMachine(string name, IPAddress address)
 
     public IPAddress Address { get; set; } = address;
 
-    /// <summary>Gets or sets <see cref="Address"/>, with the port of a node.</summary>
+    /// <summary>Gets or sets <see cref="Address"/> as an endpoint with the node's port.</summary>
     public string Endpoint
     {
         get => $"{Address}:4242";
         set => Address = IPEndPoint.Parse(value).Address;
     }
 
-    /// <summary>Gets or sets how far the date is ahead, now and after a restart.</summary>
+    /// <summary>Gets or sets how far ahead the wall clock is. The offset persists across restarts.</summary>
     public TimeSpan ClockOffset
     {
         get;
@@ -42,31 +42,31 @@ internal class SimulatedMachine(string name, IPAddress address)
 
     public bool IsIsolated { get; set; }
 
-    /// <summary>Gets or sets the bytes that the next program can use. Null: no limit.</summary>
+    /// <summary>Gets or sets the memory limit in bytes for the next process, or null for no limit.</summary>
     public long? MemoryLimit { get; set; }
 
-    /// <summary>Gets or sets whether the operating system fails when the program requests the addresses of the machine.</summary>
+    /// <summary>Gets or sets whether checking for a local IP address fails with an operating system error.</summary>
     public bool HidesAddresses { get; set; }
 
     public Action? OnAddressChanged { get; set; }
 
-    /// <summary>Gets or sets a function that replaces the transport of the next program.</summary>
+    /// <summary>Gets or sets a function that wraps or replaces the transport on the next start.</summary>
     public Func<INodeTransport, INodeTransport> Transport { get; set; } = static transport => transport;
 
-    /// <summary>Gets or sets how the next program finds managers. Null: by its options.</summary>
+    /// <summary>Gets or sets the manager discovery for the next start, or null to use the node's options.</summary>
     public IManagerDiscovery? Discovery { get; set; }
 
-    /// <summary>Gets or sets what survives a restart.</summary>
+    /// <summary>Gets or sets the state that survives a restart.</summary>
     public MachineDirectory Directory { get; set; } = MachineDirectory.Create();
 
-    /// <summary>Gets or sets the process. Null before the first start.</summary>
+    /// <summary>Gets or sets the simulated process, which is null until the first start.</summary>
     public SimulatedHost Host { get; set; } = null!;
 
     public TestNodeHost Program { get; set; } = null!;
 
     public SimulatedMeters Meters { get; set; } = new();
 
-    /// <summary>Gets or sets the last start. If the machine is turned off before the start has ended, it never ends.</summary>
+    /// <summary>Gets or sets the most recent startup task. It never completes if the machine is turned off during startup.</summary>
     public Task Started { get; set; } = Task.CompletedTask;
 
     public SwarmNode Node => Program.Node;
@@ -75,7 +75,7 @@ internal class SimulatedMachine(string name, IPAddress address)
 
     public bool IsOff => Host is not { Crashed: false };
 
-    /// <summary>Gets whether the program can respond to a request.</summary>
+    /// <summary>Gets whether the process is running and not paused.</summary>
     public bool Responds => !IsOff && Host.PausedUntil <= Host.Loop.Now;
 
     public HealthCheckResult Health => SwarmNodeHealthCheck.Check(Node.Status, HealthStatus.Unhealthy);

@@ -4,8 +4,8 @@ using System.Diagnostics.Metrics;
 namespace Swarm.Tests.Hosts;
 
 /// <summary>
-/// Creates the meters of simulated nodes, which nobody disposes after a crash. .NET references each meter, and so its complete node, until
-/// the meter is disposed.
+/// Tracks a simulated node's meters so that they can be disposed after a crash. The runtime keeps an undisposed meter alive, and with it
+/// the entire node.
 /// </summary>
 internal sealed class SimulatedMeters : IMeterFactory
 {

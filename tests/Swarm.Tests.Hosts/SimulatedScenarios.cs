@@ -5,12 +5,12 @@ using System.Globalization;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>Runs many <see cref="Scenario"/>s at the same time, one on each CPU.</summary>
-/// <param name="create">Creates the scenario of a seed.</param>
-/// <param name="report">Receives the progress and each failure, one call at a time.</param>
+/// <summary>Runs <see cref="Scenario"/>s in parallel, one per CPU.</summary>
+/// <param name="create">Creates the scenario for a seed.</param>
+/// <param name="report">Receives progress and failure messages. It is never called concurrently.</param>
 internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> create, Action<string> report)
 {
-    // To find the shortest scenario, a failed scenario runs about 20 times. If many scenarios fail, they usually fail for the same reason.
+    // Shrinking reruns a scenario about 20 times, and multiple failures usually share a cause, so only shrink a few.
     private const int MaxShrunk = 5;
     private const int MaxLines = 300;
     private const int Reports = 50;
@@ -21,12 +21,14 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     private int _started;
     private int _ended;
 
-    /// <summary>Runs the seeds of a test, and fails if one of them fails. A single chosen seed prints everything that happens.</summary>
-    /// <typeparam name="TKind">The kinds of actions. If all seeds run, each kind must have an effect. Otherwise it was not tested.</typeparam>
-    /// <param name="fast">The number of seeds in the fast level.</param>
-    /// <param name="all">The number of seeds in the long level.</param>
-    /// <param name="create">Creates the scenario of a seed.</param>
-    /// <param name="failedBefore">Seeds that have found a fault.</param>
+    /// <summary>
+    /// Asserts that the scenario passes for every seed. If a single seed is selected explicitly, prints its full history.
+    /// </summary>
+    /// <typeparam name="TKind">The action kinds. To ensure coverage, each must take effect at least once in a full run.</typeparam>
+    /// <param name="fast">The number of seeds in the fast suite.</param>
+    /// <param name="all">The number of seeds in the long suite.</param>
+    /// <param name="create">Creates the scenario for a seed.</param>
+    /// <param name="failedBefore">Regression seeds that have exposed bugs.</param>
     public static void AssertPass<TKind>(int fast, int all, Func<ulong, Scenario> create, params ulong[] failedBefore)
         where TKind : struct, Enum
     {
@@ -69,12 +71,12 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     {
         _time.Start();
 
-        // A simulation uses only one thread, and must not share it with other work.
+        // Each simulation is single-threaded and needs a dedicated thread.
         Thread[] threads = [.. Enumerable.Range(0, Math.Min(Environment.ProcessorCount, seeds.Length)).Select(_ => new Thread(RunSeeds))];
         Array.ForEach(threads, static thread => thread.Start());
         Array.ForEach(threads, static thread => thread.Join());
 
-        // Shrinking takes minutes, so it must not delay the news of a failure.
+        // Shrinking takes minutes, so do it only after all failures have been reported.
         foreach (ulong seed in _failed.Take(MaxShrunk))
         {
             Report(Describe(create(seed).Shrink()));

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Swarm.Tests.Hosts;
 
-// The base class would run the work on the thread pool.
+// Runs ExecuteAsync on the simulation thread, whereas BackgroundService would use the thread pool.
 internal abstract class SimulatedService : BackgroundService
 {
     private Task? _work;

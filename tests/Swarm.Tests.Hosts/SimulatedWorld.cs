@@ -20,8 +20,8 @@ using Swarm.Testing;
 namespace Swarm.Tests.Hosts;
 
 /// <summary>
-/// The harness of all simulations of hosts: machines, their network, their clocks and their disks, in one thread with simulated time. The same
-/// seed gives the same run. A derived class adds a workload, or faults and rules. The README of this folder lists them.
+/// The base harness for host simulations. It models machines, their network, clocks and disks on one thread in simulated time, and is
+/// deterministic for a given seed. Derived classes add a workload, or faults and invariants; see this folder's README for a list.
 /// </summary>
 internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     where TMachine : SimulatedMachine
@@ -30,10 +30,10 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     private readonly bool _keepsLogs;
 
     /// <summary>Creates a world without machines.</summary>
-    /// <param name="seed">The seed of all random choices.</param>
-    /// <param name="keepsLogs">True if <see cref="Log"/> contains the logs of the nodes.</param>
-    /// <param name="issuer">Creates the certificates. Null: a simulated issuer, which is fast.</param>
-    /// <param name="passesObjects">True if the network does not serialize messages, which is faster.</param>
+    /// <param name="seed">The seed for all random choices.</param>
+    /// <param name="keepsLogs">Whether to include node logs in <see cref="Log"/>.</param>
+    /// <param name="issuer">The certificate issuer, or null to use a fast simulated one.</param>
+    /// <param name="passesObjects">Whether to skip message serialization for speed.</param>
     protected SimulatedWorld(ulong seed, bool keepsLogs, CertificateIssuer? issuer = null, bool passesObjects = false)
     {
         _keepsLogs = keepsLogs;
@@ -59,30 +59,34 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
 
     public CertificateIssuer Issuer { get; }
 
-    /// <summary>Gets the machines, the oldest first.</summary>
+    /// <summary>Gets the machines in creation order.</summary>
     public List<TMachine> Machines { get; } = [];
 
-    /// <summary>Gets all faults, commands and log lines until now.</summary>
+    /// <summary>Gets the faults, commands and log messages recorded so far.</summary>
     public List<string> Log { get; } = [];
 
     public string History => string.Join('\n', Log);
 
-    /// <summary>Gets how often each kind of fault or command had an effect.</summary>
+    /// <summary>Gets how many times each kind of fault or command took effect.</summary>
     public Dictionary<string, int> Effects { get; } = [];
 
     protected SeededRandom Random { get; }
 
-    /// <summary>Gets the simulated time after which a wait fails.</summary>
+    /// <summary>Gets the timeout for waits, in simulated time.</summary>
     protected TimeSpan Limit { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>Finds the leader of the newest term. During a partition, a former leader can still believe that it leads.</summary>
+    /// <summary>
+    /// Finds the leader with the highest term. During a partition, a deposed leader may still consider itself the leader.
+    /// </summary>
     public TMachine? FindLeader() =>
         Machines
             .Where(static m => !m.IsOff && m.Node.Manager is { Writer.IsLeading: true })
             .MaxBy(static m => m.Node.Manager!.Writer.LeadingTerm);
 
-    /// <summary>Starts the program of a machine that is off. It does not wait for <see cref="SimulatedMachine.Started"/>.</summary>
-    /// <param name="configure">Changes the options of this start only.</param>
+    /// <summary>
+    /// Boots a machine that is off and starts its application, without waiting for <see cref="SimulatedMachine.Started"/>.
+    /// </summary>
+    /// <param name="configure">Configures the options for this start only.</param>
     public void Start(TMachine machine, Action<SwarmNodeOptions>? configure = null)
     {
         SwarmNodeDependencies dependencies = Boot(machine);
@@ -104,17 +108,17 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     }
 
     /// <summary>Sends SIGTERM. The machine stays on.</summary>
-    /// <returns>A task that ends with the program.</returns>
+    /// <returns>A task that completes when the application has stopped.</returns>
     public Task BeginStop(TMachine machine)
     {
         Note($"{machine.Name} stops");
         return machine.Host.Create("stop").RunAsync(machine.Program.StopAsync);
     }
 
-    /// <summary>Ends the program of a machine without a signal.</summary>
-    /// <param name="machine">The machine. It can already be off.</param>
-    /// <param name="silently">True if the other machines notice this only after a timeout.</param>
-    /// <param name="cutsPower">True if the disk loses all that was not flushed.</param>
+    /// <summary>Kills a machine's process without a graceful shutdown.</summary>
+    /// <param name="machine">The machine, which may already be off.</param>
+    /// <param name="silently">Whether other machines can detect the crash only by timing out.</param>
+    /// <param name="cutsPower">Whether unflushed disk writes are lost.</param>
     public void Kill(TMachine machine, bool silently = false, bool cutsPower = true)
     {
         if (machine.IsOff)
@@ -138,7 +142,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         OnKilled(machine);
     }
 
-    /// <summary>Drops all packets from and to a machine.</summary>
+    /// <summary>Drops all packets to and from a machine.</summary>
     public void Isolate(TMachine machine)
     {
         machine.IsIsolated = true;
@@ -157,7 +161,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     /// <summary>Silently drops the connections that one machine has open to another, like a NAT that forgets them. New ones work.</summary>
     public void BlackHoleConnections(TMachine client, TMachine server) => _connections.BlackHole(client.Name, server.Name);
 
-    /// <summary>Gives a running machine another address.</summary>
+    /// <summary>Changes a running machine's IP address and resets its connections.</summary>
     public void ChangeAddress(TMachine machine, IPAddress address)
     {
         machine.Address = address;
@@ -165,7 +169,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         ResetConnections(machine);
     }
 
-    /// <summary>Ends all faults of the network, the clocks and the load. Machines that are off stay off.</summary>
+    /// <summary>Clears all network, clock and load faults. Machines that are off stay off.</summary>
     public void StopFaults()
     {
         Network.StopFaults();
@@ -180,14 +184,14 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     /// <summary>Starts all machines that are off.</summary>
     public void TurnOn() => Machines.FindAll(static m => m.IsOff).ForEach(machine => Start(machine));
 
-    /// <summary>Connects a computer that runs no node to the network.</summary>
+    /// <summary>Adds a network host that is not a cluster node.</summary>
     public InMemoryHost AddComputer(string name, Mailbox mailbox) => _connections.AddHost(name, mailbox);
 
     public void RunFor(double seconds) => RunFor(TimeSpan.FromSeconds(seconds));
 
     public virtual void RunFor(TimeSpan time) => Loop.RunFor(time);
 
-    /// <summary>Runs until a condition is true, and returns the simulated seconds. It checks the condition after each step.</summary>
+    /// <summary>Runs until a condition is met, checking after every step, and returns the elapsed simulated seconds.</summary>
     public double Until(Func<bool> condition)
     {
         DateTimeOffset start = Loop.Now;
@@ -199,7 +203,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         return (Loop.Now - start).TotalSeconds;
     }
 
-    /// <summary>Runs until a task has ended, and throws its error.</summary>
+    /// <summary>Runs until a task completes, rethrowing any exception.</summary>
     public void Await(Task task)
     {
         Until(() => task.IsCompleted);
@@ -234,7 +238,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         }
     }
 
-    /// <summary>Returns the options with which a node joins the cluster of a manager.</summary>
+    /// <summary>Returns a callback that configures a node to join the specified manager's cluster.</summary>
     public static Action<SwarmNodeOptions> Join(SwarmNode manager, string address, NodeRole role)
     {
         JoinTokens tokens = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
@@ -245,20 +249,20 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         };
     }
 
-    /// <summary>Adds the options and the workload to a program that starts.</summary>
+    /// <summary>Configures an application's options and workload at startup.</summary>
     protected virtual void Configure(ISwarmBuilder node, TMachine machine) =>
         node.Services.Configure<SwarmNodeOptions>(options => options.Addresses.Listen = machine.Endpoint);
 
-    /// <summary>Prepares a new process, before it has any code.</summary>
+    /// <summary>Prepares a new process before any code runs in it.</summary>
     protected virtual void OnBoot(TMachine machine) => machine.Host.IsMeasured = true;
 
-    /// <summary>Tells the workload that a process has ended.</summary>
+    /// <summary>Called after a machine's process is killed.</summary>
     protected virtual void OnKilled(TMachine machine) { }
 
-    /// <summary>Responds to a DNS query of a machine.</summary>
+    /// <summary>Answers a machine's DNS query.</summary>
     protected virtual IPAddress[] Resolve(TMachine machine, string name) => FindMachine(name) is { } found ? [found.Address] : [];
 
-    /// <summary>Checks whether packets are dropped at an address at which nothing listens. Otherwise the connection is refused at once.</summary>
+    /// <summary>Returns whether an address with no listener drops packets instead of refusing connections immediately.</summary>
     protected virtual bool IsSilent(string address) => false;
 
     protected virtual SwarmManagerOptions CreateManagerOptions() => new();
@@ -268,13 +272,13 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
 
     protected T Pick<T>(params T[] choices) => choices[Random.Next(choices.Length)];
 
-    /// <summary>Ends the connections that a machine opened before a silent crash. They would keep its former program in memory.</summary>
+    /// <summary>Closes connections left open by a silent crash, which would otherwise keep the old application in memory.</summary>
     protected void EndOldConnections(TMachine machine) => _connections.Crash(machine.Name);
 
-    /// <summary>Starts a process on a machine, and returns what a node in it depends on.</summary>
-    /// <param name="executors">Creates the executors. Null: the program adds them.</param>
-    /// <param name="identity">Replaces the store of the directory.</param>
-    /// <param name="tasks">Replaces the store of the directory.</param>
+    /// <summary>Starts a process on a machine and returns the dependencies for running a node in it.</summary>
+    /// <param name="executors">The executor factory, or null if the application registers the executors.</param>
+    /// <param name="identity">Overrides the machine's identity store.</param>
+    /// <param name="tasks">Overrides the machine's task state store.</param>
     protected SwarmNodeDependencies Boot(
         TMachine machine,
         Func<SimulatedHost, IReadOnlyList<IExecutor>>? executors = null,

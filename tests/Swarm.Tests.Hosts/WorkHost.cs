@@ -10,31 +10,31 @@ using Swarm.Runtime;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>A real application with one node, in real time and with a socket. It keeps its state directory between two starts.</summary>
+/// <summary>A single-node application that uses a real clock and socket. Its state directory persists across restarts.</summary>
 internal sealed class WorkHost
 {
     private readonly string _directory;
 
     public WorkHost(string directory) => _directory = directory;
 
-    /// <summary>Gets the address of the manager part.</summary>
+    /// <summary>Gets the manager's listen address.</summary>
     public string Address { get; } = $"127.0.0.1:{TestPorts.Take()}";
 
-    /// <summary>Gets or sets the name of the environment for the next start.</summary>
+    /// <summary>Gets or sets the hosting environment name for the next start.</summary>
     public string Environment { get; set; } = Environments.Production;
 
-    /// <summary>Gets the node of the running program.</summary>
+    /// <summary>Gets the running application's node.</summary>
     public SwarmNode Node { get; private set; } = null!;
 
     public LogRecorder Log { get; } = new();
 
-    /// <summary>Gets the log lines of the level Information and above.</summary>
+    /// <summary>Gets the messages logged at Information level and above.</summary>
     public ConcurrentQueue<string> Lines => Log.Lines;
 
-    /// <summary>Gets the texts that the work reported.</summary>
+    /// <summary>Gets the messages reported by the workload.</summary>
     public BlockingCollection<string> Reports { get; } = [];
 
-    /// <summary>Starts the program, runs the check, and stops the program.</summary>
+    /// <summary>Starts the application, runs the check and shuts down.</summary>
     public async Task RunAsync(Action<ISwarmBuilder> add, Func<SwarmClient, Task> check)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder(
@@ -43,7 +43,7 @@ internal sealed class WorkHost
         builder.Logging.ClearProviders().AddProvider(Log);
         builder.Services.AddSingleton(Reports);
 
-        // A busy machine must not stop leader-only work.
+        // Use a long lease so that leader-only work isn't interrupted on a busy machine.
         builder.Services.Configure<LeaseOptions>(static o => o.Duration = TimeSpan.FromSeconds(15));
         add(
             builder
@@ -61,7 +61,7 @@ internal sealed class WorkHost
         await host.StopAsync(TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Waits for the next text that the work reports.</summary>
+    /// <summary>Waits for the workload's next message.</summary>
     public Task<string> NextReportAsync() =>
         Task.Run(() =>
             Reports.TryTake(out string? report, TestLimits.Hang) ? report : throw new TimeoutException(string.Join('\n', Lines))

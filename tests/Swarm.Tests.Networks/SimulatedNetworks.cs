@@ -10,9 +10,9 @@ using NetworkTaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Tests;
 
-/// <summary>The networks of a simulated node. They know the state of each task, but have no kernel.</summary>
-/// <param name="time">The clock of the node.</param>
-/// <param name="applyTime">The time that the node needs to apply a message.</param>
+/// <summary>Simulated node networking that tracks each task's state without touching the kernel.</summary>
+/// <param name="time">The node's clock.</param>
+/// <param name="applyTime">How long the node takes to apply a message.</param>
 internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) : INodeNetworks
 {
     private readonly NetworkFollower _follower = new(time, TimeSpan.FromSeconds(1));
@@ -22,7 +22,7 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
 
     public NodeDescription Description { get; init; } = new();
 
-    /// <summary>Checks whether the balancer of this node sends new connections to a task.</summary>
+    /// <summary>Returns whether this node's load balancer routes new connections to a task.</summary>
     public bool SendsConnectionsTo(string taskId) => _tasks.GetValueOrDefault(taskId) == NetworkTaskState.Ready;
 
     public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>

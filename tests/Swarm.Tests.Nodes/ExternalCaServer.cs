@@ -16,7 +16,7 @@ using Swarm.Unix;
 namespace Swarm.Tests;
 
 /// <summary>
-/// A small certificate authority with the API of CFSSL, at a free port of 127.0.0.1. It signs only requests of managers. Thread-safe.
+/// A minimal CFSSL-compatible CA that listens on a free loopback port and signs only requests from managers. This type is thread-safe.
 /// </summary>
 internal sealed class ExternalCaServer : IAsyncDisposable
 {
@@ -46,17 +46,17 @@ internal sealed class ExternalCaServer : IAsyncDisposable
         _app.Run(HandleAsync);
     }
 
-    /// <summary>Gets the address of the API.</summary>
+    /// <summary>Gets the URL of the signing endpoint.</summary>
     public Uri Address => new(_app.Urls.First() + "/api/v1/cfssl/sign");
 
     /// <summary>Gets the subjects of all signed certificates, in order.</summary>
     public IReadOnlyList<string> Signed => [.. _signed];
 
-    /// <summary>Gets or sets the error with which the server rejects all requests. Null: it signs them.</summary>
+    /// <summary>Gets or sets the error to reject all requests with, or null to sign them normally.</summary>
     public string? Rejection { get; set; }
 
     /// <summary>Starts a server.</summary>
-    /// <param name="root">The root certificate with its key. It also signs the certificate of the server.</param>
+    /// <param name="root">The root certificate and key, which are also used to sign the server's TLS certificate.</param>
     public static async Task<ExternalCaServer> StartAsync(CertificateKeyPair root)
     {
         var server = new ExternalCaServer(root);

@@ -8,7 +8,7 @@ using Swarm.Rpc.Tls;
 
 namespace Swarm.Tests;
 
-/// <summary>A connection to a <see cref="PlainTransport"/>. It accepts any server. Thread-safe.</summary>
+/// <summary>A thread-safe connection to a <see cref="PlainTransport"/> that does not authenticate the server.</summary>
 internal sealed class PlainConnection : IRpcConnection
 {
     private readonly Lock _lock = new();
@@ -22,7 +22,7 @@ internal sealed class PlainConnection : IRpcConnection
         _trust = trust;
         _credentials = trust.Current;
 
-        // With its own HttpClient, the channel has no exponential backoff. The callers have their own.
+        // Supplying an HttpClient disables the channel's exponential backoff. Callers handle backoff themselves.
         var handler = new CertificateHandler(trust) { InnerHandler = new SocketsHttpHandler { UseProxy = false } };
         _channel = GrpcChannel.ForAddress(
             $"http://{address}",
@@ -61,7 +61,7 @@ internal sealed class PlainConnection : IRpcConnection
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            // A forwarded call has the headers of its first caller.
+            // A forwarded call still carries the original caller's headers.
             request.Headers.Remove(PlainTransport.CertificateHeader);
             if (trust.Current is { } own)
             {

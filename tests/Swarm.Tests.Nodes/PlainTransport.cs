@@ -13,11 +13,11 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Tests;
 
 /// <summary>
-/// Connects nodes with Kestrel and HTTP/2, but without TLS, which Wine cannot run with client certificates. Each call has the certificate of
-/// its caller in a header. Nothing proves that the caller has its key.
+/// A plaintext HTTP/2 Kestrel transport for Wine, which doesn't support TLS client certificates. Callers send their certificate in a
+/// header, with no proof that they hold its private key.
 /// </summary>
-/// <param name="loggers">Creates the loggers.</param>
-/// <param name="control">The address that replaces the control socket, because Wine has no Unix sockets. Null for none.</param>
+/// <param name="loggers">The logger factory.</param>
+/// <param name="control">An optional TCP endpoint to use as the control socket, because Wine lacks Unix domain sockets.</param>
 internal sealed class PlainTransport(ILoggerFactory loggers, IPEndPoint? control = null) : INodeTransport
 {
     public const string CertificateHeader = "certificate-bin";
@@ -41,7 +41,7 @@ internal sealed class PlainTransport(ILoggerFactory loggers, IPEndPoint? control
         var servers = new Servers();
         await StartAsync(RpcAddress.ParseListen(options.RemoteAddress!), options.RemoteServices, call => ReadCaller(call, credentials));
 
-        // A node that has no cluster yet only responds to its peers.
+        // Until it is part of a cluster, a node serves only its peers.
         if (control is not null && options.LocalServices.Count > 0)
         {
             await StartAsync(control, options.LocalServices, static _ => new PeerIdentity(

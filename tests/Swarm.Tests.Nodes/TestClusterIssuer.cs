@@ -3,7 +3,7 @@ using Swarm.Testing;
 
 namespace Swarm.Tests;
 
-/// <summary>An assembly fixture that lets each <see cref="TestCluster"/> of a test project use <see cref="TestIssuer"/>.</summary>
+/// <summary>An assembly fixture that makes every <see cref="TestCluster"/> in a test project use <see cref="TestIssuer"/>.</summary>
 public sealed class TestClusterIssuer
 {
     public TestClusterIssuer() => TestCluster.Issuer = TestIssuer.Instance;

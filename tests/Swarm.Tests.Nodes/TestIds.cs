@@ -11,12 +11,12 @@ using Xunit.Sdk;
 
 namespace Swarm.Tests;
 
-/// <summary>Gives the nodes of a test the same ids in each run. Each node of a test gets other ids. Thread-safe.</summary>
+/// <summary>Generates IDs that are stable across runs but distinct for each node in a test. This type is thread-safe.</summary>
 internal static class TestIds
 {
     private static readonly ConditionalWeakTable<ITest, StrongBox<ulong>> Counters = [];
 
-    /// <summary>Gets the next seed of the current test: 1, 2, 3 and so on.</summary>
+    /// <summary>Gets the current test's next seed, counting from 1.</summary>
     public static ulong NextSeed()
     {
         ITest test = TestContext.Current.Test
@@ -24,10 +24,12 @@ internal static class TestIds
         return Interlocked.Increment(ref Counters.GetOrCreateValue(test).Value);
     }
 
-    /// <summary>Creates the generator for one node.</summary>
+    /// <summary>Creates the ID generator for one node.</summary>
     public static IIdGenerator Create() => new SeededIdGenerator(new SeededRandom(NextSeed()));
 
-    /// <summary>Adds the generator for the node of a host. Under Wine, it also replaces the certificates and TLS.</summary>
+    /// <summary>
+    /// Registers a deterministic ID generator. Under Wine, also registers a simulated certificate issuer and a plaintext transport.
+    /// </summary>
     public static IServiceCollection AddFixedIds(this IServiceCollection services)
     {
         if (TestIssuer.IsWine)

@@ -6,20 +6,22 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Tests;
 
-/// <summary>Provides the certificates for nodes that open no TLS connection. They are real, but Wine cannot create their keys.</summary>
+/// <summary>
+/// Issues certificates for nodes that don't use TLS. The certificates are real except under Wine, which can't generate the keys.
+/// </summary>
 internal static class TestIssuer
 {
-    /// <summary>Gets the real issuer, or a simulated one under Wine. Thread-safe.</summary>
+    /// <summary>Gets the real issuer, or a simulated one under Wine. Both are thread-safe.</summary>
     public static CertificateIssuer Instance { get; } = IsWine ? new Simulated() : OperatingSystemCertificateIssuer.Instance;
 
-    /// <summary>Gets whether this program runs under Wine.</summary>
+    /// <summary>Gets whether the process is running under Wine.</summary>
     public static bool IsWine =>
         OperatingSystem.IsWindows() && NativeLibrary.TryGetExport(NativeLibrary.Load("ntdll.dll"), "wine_get_version", out _);
 
-    /// <summary>Creates a network whose connections check the certificates of this issuer.</summary>
+    /// <summary>Creates an in-memory network that validates certificates with this issuer.</summary>
     public static InMemoryNetwork CreateNetwork() => new(new InMemoryNetworkOptions { Issuer = Instance });
 
-    // Nodes in several processes need different keys.
+    // Use a random seed so that nodes in different processes get different keys.
     private sealed class Simulated() : SimulatedCertificateIssuer(new SeededRandom((ulong)Random.Shared.NextInt64()))
     {
         private readonly Lock _lock = new();

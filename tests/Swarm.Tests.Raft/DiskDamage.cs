@@ -4,16 +4,16 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Tests;
 
-/// <summary>Damage to one file of a simulated disk.</summary>
-/// <param name="File">The path of the file.</param>
-/// <param name="Kind">The kind of the damage.</param>
+/// <summary>Describes the corruption of one file on a simulated disk.</summary>
+/// <param name="File">The file path.</param>
+/// <param name="Kind">The kind of corruption.</param>
 /// <param name="MayBeUndetectable">
-/// True for the only damage that a start can miss, as the page of guarantees says: the power fails, and then the last writes of the log are
-/// changed, but not the length of their file. This looks like writes that were never completed.
+/// Whether this is the one documented case that recovery can miss: after a power failure, the tail of the log is altered but the file
+/// length is not. This is indistinguishable from a torn write.
 /// </param>
 internal sealed record DiskDamage(string File, FileDamage Kind, bool MayBeUndetectable)
 {
-    /// <summary>Damages one file of a process that has ended.</summary>
+    /// <summary>Corrupts a random file belonging to a stopped process.</summary>
     public static DiskDamage Cause(
         SimulatedDisk disk,
         string[] directories,
@@ -28,7 +28,7 @@ internal sealed record DiskDamage(string File, FileDamage Kind, bool MayBeUndete
         FileDamage[] kinds = Enum.GetValues<FileDamage>();
         FileDamage kind = kinds[random.Next(kinds.Length)];
 
-        // Without a power failure, the system writes its cache to the disk.
+        // Unless power was lost, the operating system would have flushed its cache to disk.
         foreach (string name in files)
         {
             using IBlockFile cached = disk.Open(name, writable: true);

@@ -3,12 +3,12 @@ using Swarm.Raft;
 
 namespace Swarm.Tests;
 
-/// <summary>The storage of a simulated member. It survives crashes of the member.</summary>
+/// <summary>A simulated member's storage, which survives crashes.</summary>
 internal interface IMemberStorage
 {
-    /// <summary>Starts the process.</summary>
+    /// <summary>Opens the storage and recovers its state, as on process startup.</summary>
     IRaftStorage Open(out RaftInitialState state);
 
-    /// <summary>Ends the process.</summary>
+    /// <summary>Simulates a process crash.</summary>
     void Crash();
 }

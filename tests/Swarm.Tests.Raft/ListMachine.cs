@@ -4,7 +4,7 @@ using Swarm.Raft;
 
 namespace Swarm.Tests;
 
-/// <summary>A state machine that stores all entries in a list. The result of an entry is its position.</summary>
+/// <summary>A state machine that appends each entry to a list and returns its one-based position.</summary>
 internal sealed class ListMachine : IRaftStateMachine, IRaftObserver
 {
     public List<string> Said { get; } = [];

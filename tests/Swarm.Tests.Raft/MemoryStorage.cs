@@ -3,7 +3,7 @@ using Swarm.Raft;
 
 namespace Swarm.Tests;
 
-/// <summary>A disk in memory. Written data is durable immediately. A test can make it fail.</summary>
+/// <summary>In-memory Raft storage with fault injection. Writes are durable immediately.</summary>
 internal sealed class MemoryStorage : IRaftStorage, IMemberStorage
 {
     private readonly List<LogEntry> _entries = [];
@@ -96,8 +96,7 @@ internal sealed class MemoryStorage : IRaftStorage, IMemberStorage
     private SnapshotMetadata? _own;
 
     /// <summary>
-    /// Commits a snapshot. A snapshot that the log does not contain came from the leader and is not installed yet. So it must not be used
-    /// for recovery.
+    /// Commits a snapshot. One that matches no log entry came from the leader and must not be used for recovery until it is installed.
     /// </summary>
     private void Committed(SnapshotMetadata snapshot, byte[] content)
     {

@@ -2,10 +2,10 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// The system clock, on which one timeout can end early. So a test can use a limit that no machine is too slow for, and does not wait
-/// until it ends. Thread-safe.
+/// A thread-safe system clock that can fire a chosen timeout on demand. This lets a test use a timeout generous enough for any machine
+/// without waiting for it to elapse.
 /// </summary>
-/// <param name="limit">The length of the timeout. Timers of other lengths are not changed.</param>
+/// <param name="limit">The timeout duration to intercept. Other timers are unaffected.</param>
 internal sealed class ClockWithEarlyLimit(TimeSpan limit) : TimeProvider
 {
     private readonly Lock _gate = new();
@@ -24,7 +24,7 @@ internal sealed class ClockWithEarlyLimit(TimeSpan limit) : TimeProvider
         return base.CreateTimer(callback, state, dueTime, period);
     }
 
-    /// <summary>Ends the timeout for all work that has started.</summary>
+    /// <summary>Fires all matching timeouts created so far.</summary>
     public void EndLimit()
     {
         Action[] limits;

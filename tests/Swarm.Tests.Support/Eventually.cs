@@ -4,23 +4,26 @@ using System.Runtime.CompilerServices;
 
 namespace Swarm.Tests;
 
-/// <summary>Waits for results that no event reports. After <see cref="TestLimits.Hang"/>, the error names the missing result.</summary>
+/// <summary>
+/// Polls for conditions that have no event to wait on. After <see cref="TestLimits.Hang"/>, it throws an exception that names the unmet
+/// condition.
+/// </summary>
 internal static class Eventually
 {
     private static readonly TimeSpan ShortInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(150);
 
-    /// <summary>Waits for a result of another program, or of a request.</summary>
-    /// <param name="what">The expected result.</param>
-    /// <param name="condition">Checks whether the result is there.</param>
-    /// <param name="state">Describes the current state, for the error.</param>
+    /// <summary>Polls a condition that involves another process or a request.</summary>
+    /// <param name="what">A description of the condition.</param>
+    /// <param name="condition">Returns whether the condition is met.</param>
+    /// <param name="state">Describes the current state for the timeout message.</param>
     public static Task TrueAsync(string what, Func<Task<bool>> condition, Func<Task<string>>? state = null) =>
         WaitAsync(what, Interval, condition, state ?? (static () => Task.FromResult("")));
 
-    /// <summary>Waits for a result in this process.</summary>
-    /// <param name="condition">Checks whether the result is there.</param>
-    /// <param name="state">Describes the current state, for the error.</param>
-    /// <param name="what">The expected result. Default: the code of the condition.</param>
+    /// <summary>Polls an in-process condition.</summary>
+    /// <param name="condition">Returns whether the condition is met.</param>
+    /// <param name="state">Describes the current state for the timeout message.</param>
+    /// <param name="what">A description of the condition. Defaults to its source text.</param>
     public static Task TrueAsync(
         Func<bool> condition,
         Func<string>? state = null,

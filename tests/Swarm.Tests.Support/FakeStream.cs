@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Swarm.Tests;
 
-/// <summary>A stream from a fake server. The test writes its messages and ends it.</summary>
+/// <summary>A fake server stream that the test writes to and completes.</summary>
 internal sealed class FakeStream<T> : IAsyncStreamReader<T>
 {
     private readonly Queue<T> _items = new();
@@ -12,7 +12,7 @@ internal sealed class FakeStream<T> : IAsyncStreamReader<T>
 
     public T Current { get; private set; } = default!;
 
-    /// <summary>True if the client cancelled the stream or the test ended it.</summary>
+    /// <summary>Whether the stream was canceled by the client or completed by the test.</summary>
     internal bool IsOver => _end is not null;
 
     public Task<bool> MoveNext(CancellationToken cancellationToken)

@@ -4,10 +4,12 @@ using System.Security.Principal;
 
 namespace Swarm.Tests;
 
-/// <summary>Reads who may use a file, on each operating system.</summary>
+/// <summary>Cross-platform file permission checks.</summary>
 internal static class FileRights
 {
-    /// <summary>Gets whether only the owner may read and write a file or a directory. On Windows, the system and the administrators may, too.</summary>
+    /// <summary>
+    /// Returns whether a file or directory is accessible only to its owner. On Windows, SYSTEM and Administrators are also allowed.
+    /// </summary>
     public static bool IsPrivate(string path)
     {
         bool isDirectory = Directory.Exists(path);

@@ -4,17 +4,19 @@ namespace Swarm.Tests;
 /// <summary>Code that must accept any input. <c>eng/checks/fuzz.sh</c> runs it with a coverage-guided fuzzer.</summary>
 internal interface IFuzzTarget : IAsyncDisposable
 {
-    /// <summary>Gets the inputs with which the fuzzer starts. Add each input that has found a fault.</summary>
+    /// <summary>Gets the seed corpus. Add any input that exposes a bug.</summary>
     IEnumerable<byte[]> Examples { get; }
 
-    /// <summary>Processes one input, and throws if a rule does not hold.</summary>
+    /// <summary>Processes one input and throws if an invariant is violated.</summary>
     Task CheckAsync(byte[] input);
 }
 
 internal static class Fuzzer
 {
-    /// <summary>Checks the examples, or the inputs of the fuzzer if it has started this program.</summary>
-    /// <param name="create">Creates the target. Instrumented code cannot run before the first input of the fuzzer.</param>
+    /// <summary>Runs the target on the fuzzer's inputs if the fuzzer launched this process, and on the examples otherwise.</summary>
+    /// <param name="create">
+    /// Creates the target. Creation is deferred because instrumented code can't run before the fuzzer's first input.
+    /// </param>
     public static async Task RunAsync(Func<Task<IFuzzTarget>> create)
     {
         if (Environment.GetEnvironmentVariable("__AFL_SHM_ID") is not null)

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests;
 
-/// <summary>Keeps the logs of the programs that a test starts, in <c>artifacts/test-logs/PROJECT/CLASS.METHOD</c>.</summary>
+/// <summary>Stores the logs of a test's child processes in <c>artifacts/test-logs/PROJECT/CLASS.METHOD</c>.</summary>
 internal static class KeptLogs
 {
-    /// <summary>Gets the path for a log of the current test, or of the current fixture. Its folder exists.</summary>
-    /// <param name="name">The name of the log, without an ending.</param>
+    /// <summary>Returns a log file path for the current test or fixture, creating the directory if needed.</summary>
+    /// <param name="name">The file name, without an extension.</param>
     public static string PathOf(string name)
     {
         ITestContext context = TestContext.Current;

@@ -6,17 +6,17 @@ using System.Globalization;
 namespace Swarm.Tests;
 
 /// <summary>
-/// Records the measurements of one metric in this process. Other tests can cause measurements at the same time, so select them by a label
-/// with a unique value, or by the factory of their meter. The fixed ids of nodes are not unique. Thread-safe.
+/// Records one metric's measurements process-wide. Concurrent tests may emit the same metric, so filter by meter factory or by a unique
+/// label value (deterministic node IDs are not unique across tests). This type is thread-safe.
 /// </summary>
 internal sealed class MetricRecorder : IDisposable
 {
     private readonly MeterListener _listener = new();
     private readonly ConcurrentQueue<(double Value, Dictionary<string, string> Labels)> _measured = new();
 
-    /// <summary>Starts to record.</summary>
+    /// <summary>Starts recording.</summary>
     /// <param name="metric">The name of the metric.</param>
-    /// <param name="factory">Only meters of this factory count. Null: all meters.</param>
+    /// <param name="factory">The factory whose meters to record, or null for all meters.</param>
     public MetricRecorder(string metric, IMeterFactory? factory = null)
     {
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -32,7 +32,7 @@ internal sealed class MetricRecorder : IDisposable
         _listener.Start();
     }
 
-    /// <summary>Reads gauges now, and returns all measurements with the given labels since the start, oldest first.</summary>
+    /// <summary>Polls observable instruments and returns all recorded measurements with the given labels, oldest first.</summary>
     public IReadOnlyList<double> Read(params (string Name, string Value)[] labels)
     {
         _listener.RecordObservableInstruments();

@@ -3,7 +3,10 @@ using System.Diagnostics;
 
 namespace Swarm.Tests;
 
-/// <summary>What the processes of the shop have really done, from their output. All times are timestamps of <see cref="Stopwatch"/>. Thread-safe.</summary>
+/// <summary>
+/// Tracks what the shop processes actually did by parsing their output. Times are <see cref="Stopwatch"/> timestamps. This type is
+/// thread-safe.
+/// </summary>
 internal sealed class ShopJournal
 {
     private const int MaxLastLines = 60;
@@ -22,7 +25,7 @@ internal sealed class ShopJournal
 
     public int Billings => Read(() => _isBillingComplete.Count);
 
-    /// <summary>Gets the number of billings that have started, but have not ended with each of their charges.</summary>
+    /// <summary>Gets the number of billing runs that are unfinished or finished with charges missing.</summary>
     public int IncompleteBillings => Read(() => _isBillingComplete.Values.Count(static isComplete => !isComplete));
 
     public string LastLines => Read(() => string.Join('\n', _lastLines));
@@ -31,10 +34,10 @@ internal sealed class ShopJournal
 
     public int CountLost(IEnumerable<int> orders) => Read(() => orders.Count(order => !_mailed.Contains(order)));
 
-    /// <summary>Counts the owners that have started before the end of an owner with a lower fencing token.</summary>
+    /// <summary>Counts how often a tenant's owner started before the previous owner, in fencing token order, had stopped.</summary>
     public int CountOverlaps() => Read(() => GetSuccessions().Count(static pair => pair.Next.Start < pair.Previous.End));
 
-    /// <summary>Gets the longest time without an owner, of the tenants that have started after a time.</summary>
+    /// <summary>Gets the longest time a tenant had no owner, among handoffs completed since the given timestamp.</summary>
     public TimeSpan GetLongestGap(long since) =>
         Read(() =>
             GetSuccessions()

@@ -5,18 +5,18 @@ using System.Text;
 
 namespace Swarm.Tests;
 
-/// <summary>Creates small image archives, as <c>docker save</c> and <c>PublishContainer</c> write them.</summary>
+/// <summary>Creates small image archives in the format of <c>docker save</c> and <c>PublishContainer</c>.</summary>
 internal sealed class TestArchive : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-images-").FullName;
 
-    /// <summary>Gets the path of a file in the directory of this object.</summary>
+    /// <summary>Gets the path to a file in the temporary directory.</summary>
     public string this[string name] => Path.Combine(_directory, name);
 
     /// <summary>Writes an archive with one image.</summary>
     /// <param name="name">The name of the file.</param>
     /// <param name="program">The content of the only file in the image.</param>
-    /// <param name="built">The time of the build.</param>
+    /// <param name="built">The build timestamp.</param>
     /// <param name="isCompressed">True to compress the archive.</param>
     /// <returns>The path of the archive.</returns>
     public string Write(string name, string program = "program", DateTimeOffset built = default, bool isCompressed = false)
@@ -47,11 +47,11 @@ internal sealed class TestArchive : IDisposable
         return this[name];
     }
 
-    /// <summary>Writes an archive with one image of several layers.</summary>
+    /// <summary>Writes an archive with one multi-layer image.</summary>
     /// <param name="name">The name of the file.</param>
     /// <param name="layers">
-    /// The layers, from the lowest one. Each has the file <c>LAYER/layer.tar</c> and the digest <c>sha256:LAYER</c>. For <c>LAYER=OTHER</c>, the file
-    /// is a link to that of another layer with the same digest.
+    /// The layers, base first. Each is stored as <c>LAYER/layer.tar</c> with digest <c>sha256:LAYER</c>. Use <c>LAYER=OTHER</c> for a layer
+    /// that links to another layer's file and shares its digest.
     /// </param>
     /// <returns>The path of the archive.</returns>
     public string WriteLayers(string name, params string[] layers)
@@ -94,7 +94,7 @@ internal sealed class TestArchive : IDisposable
         return files;
     }
 
-    /// <summary>Reads a text file of an archive.</summary>
+    /// <summary>Reads a text file from an archive.</summary>
     public static string Read(string path, string name)
     {
         using FileStream file = File.OpenRead(path);

@@ -5,13 +5,13 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.Tests;
 
-/// <summary>A certificate authority for programs that a test connects with TLS. All certificates are valid for one more day.</summary>
+/// <summary>A certificate authority for TLS tests. All certificates expire one day after the CA is created.</summary>
 internal sealed class TestAuthority : IDisposable
 {
-    /// <summary>Allows a certificate only for servers.</summary>
+    /// <summary>The extended key usage OID for server authentication.</summary>
     public const string ServerUsage = "1.3.6.1.5.5.7.3.1";
 
-    /// <summary>Allows a certificate only for clients.</summary>
+    /// <summary>The extended key usage OID for client authentication.</summary>
     public const string ClientUsage = "1.3.6.1.5.5.7.3.2";
 
     public TestAuthority(string name = "authority")
@@ -22,12 +22,12 @@ internal sealed class TestAuthority : IDisposable
         Certificate = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
     }
 
-    /// <summary>The certificate of the authority, with its key.</summary>
+    /// <summary>The CA certificate, including its private key.</summary>
     public X509Certificate2 Certificate { get; }
 
-    /// <summary>Creates a key and its certificate.</summary>
-    /// <param name="name">The common name. It is also the DNS name or the IP address of a server.</param>
-    /// <param name="usage">The only allowed use. Null: the certificate is for servers and clients.</param>
+    /// <summary>Issues a certificate with a new private key.</summary>
+    /// <param name="name">The common name, also used as the DNS or IP subject alternative name.</param>
+    /// <param name="usage">The extended key usage OID, or null to allow both server and client authentication.</param>
     public X509Certificate2 Issue(string name, string? usage = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -55,7 +55,7 @@ internal sealed class TestAuthority : IDisposable
 
     public void Dispose() => Certificate.Dispose();
 
-    /// <summary>Changes the last bit of the first certificate in a PEM text. The result can still be read.</summary>
+    /// <summary>Flips the last signature bit of the first certificate in a PEM string. The result still parses.</summary>
     public static string DamageSignature(string pem)
     {
         byte[] content = Convert.FromBase64String(pem[PemEncoding.Find(pem).Base64Data]);

@@ -3,7 +3,7 @@ using Grpc.Core;
 
 namespace Swarm.Tests;
 
-/// <summary>The context of a call without a transport.</summary>
+/// <summary>A server call context for invoking gRPC services directly.</summary>
 internal sealed class TestCallContext(CancellationToken cancellationToken) : ServerCallContext
 {
     protected override string MethodCore => "test";

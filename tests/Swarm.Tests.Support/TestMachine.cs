@@ -3,22 +3,22 @@ using System.Globalization;
 
 namespace Swarm.Tests;
 
-/// <summary>Finds the repository, its built programs, and the programs and rights of the machine on which the tests run.</summary>
+/// <summary>Locates the repository and its build output, and detects which test prerequisites this machine meets.</summary>
 internal static class TestMachine
 {
-    /// <summary>The operating system Linux. This is the only need that a test of the fast level can have.</summary>
+    /// <summary>Requires Linux. This is the only prerequisite allowed for fast tests.</summary>
     public const string Linux = "Linux";
 
-    /// <summary>The user root, with the right to create namespaces.</summary>
+    /// <summary>Requires root, with permission to create namespaces.</summary>
     public const string Root = "root";
 
-    /// <summary>A kernel with IPVS.</summary>
+    /// <summary>Requires a kernel with IPVS.</summary>
     public const string Ipvs = "IPVS";
 
-    /// <summary>A browser of the Chromium family.</summary>
+    /// <summary>Requires a Chromium-based browser.</summary>
     public const string Browser = "chromium";
 
-    /// <summary>The current Docker Engine and its plugins, which <c>./test.sh --smoke</c> downloads.</summary>
+    /// <summary>Requires the current Docker Engine and its plugins, which <c>./test.sh --smoke</c> downloads.</summary>
     public const string CurrentDocker = "a current Docker Engine";
 
     private const int CapSysAdmin = 21;
@@ -28,8 +28,8 @@ internal static class TestMachine
     /// <summary>Gets the folder that contains <c>Swarm.sln</c>.</summary>
     public static string Repository { get; } = FindRepository();
 
-    /// <summary>Gets the path of a program of the solution. It has the configuration of the tests: Debug or Release.</summary>
-    /// <param name="project">The name of its project.</param>
+    /// <summary>Gets the path to a project's executable, in the same build configuration as the tests.</summary>
+    /// <param name="project">The project name.</param>
     /// <exception cref="FileNotFoundException">The project has not been built.</exception>
     public static string BuiltProgram(string project)
     {
@@ -48,7 +48,7 @@ internal static class TestMachine
         return OperatingSystem.IsWindows() ? $"{program}.exe" : program;
     }
 
-    /// <summary>Gets the path of a program that is installed, or that <c>./test.sh</c> has downloaded. Null if there is none.</summary>
+    /// <summary>Returns the path to a program that is installed or was downloaded by <c>./test.sh</c>, or null if it isn't found.</summary>
     public static string? FindProgram(string name)
     {
         string[] names = name == Browser ? Browsers : [name];
@@ -62,7 +62,7 @@ internal static class TestMachine
         return folders.SelectMany(folder => names.Select(file => Path.Combine(folder, file))).FirstOrDefault(File.Exists);
     }
 
-    /// <summary>Gets why this machine cannot run a test with these needs. Null if it can.</summary>
+    /// <summary>Describes the first unmet prerequisite, or returns null if all are met.</summary>
     public static string? FindLack(IEnumerable<string> needs) => needs.Select(FindLack).FirstOrDefault(static lack => lack is not null);
 
     private static string? FindLack(string need)

@@ -4,10 +4,10 @@ using System.Net.Sockets;
 
 namespace Swarm.Tests;
 
-/// <summary>Reserves TCP ports on 127.0.0.1 for processes that a test starts later. Thread-safe.</summary>
+/// <summary>Reserves TCP ports on 127.0.0.1 for processes that a test starts later. This type is thread-safe.</summary>
 /// <remarks>
-/// Several test programs run at the same time, also those of other users. So a program claims a port: it binds the UDP port that is
-/// <see cref="Count"/> lower, until the program ends. The ports are below the range from which Linux selects the local ports of connections.
+/// Test processes run concurrently, possibly as different users. To reserve TCP port N, a process binds UDP port N - <see cref="Count"/>
+/// and holds it until exit. All ports are below Linux's ephemeral range.
 /// </remarks>
 internal static class TestPorts
 {
@@ -17,7 +17,7 @@ internal static class TestPorts
     private static readonly List<UdpClient> Claims = [];
     private static int s_next = (int)(Environment.ProcessId * 97L % Count);
 
-    /// <summary>Gets a port that nobody uses, and that no other test gets.</summary>
+    /// <summary>Reserves a free port that no other test will receive.</summary>
     public static int Take()
     {
         for (int i = 0; i < Count; i++)
@@ -44,7 +44,7 @@ internal static class TestPorts
         throw new InvalidOperationException($"no port from {First} to {First + Count - 1} is free");
     }
 
-    /// <summary>Gets the first of several consecutive ports.</summary>
+    /// <summary>Reserves a range of consecutive ports and returns the first.</summary>
     public static int TakeConsecutive(int count)
     {
         int first = Take();

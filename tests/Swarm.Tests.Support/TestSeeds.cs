@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Tests;
 
-/// <summary>Selects the seeds of simulations.</summary>
+/// <summary>Selects simulation seeds.</summary>
 /// <remarks>
 /// The fast suite uses fixed seeds. Set SWARM_SEEDS to a seed or range such as <c>1234</c> or <c>1-5000</c> to choose your own, to
 /// <c>random</c> for the long suite's larger, partly random set, or to <c>quick</c> for a small sample.
@@ -14,7 +14,7 @@ internal static class TestSeeds
 
     private static readonly string Setting = Environment.GetEnvironmentVariable("SWARM_SEEDS") ?? "";
 
-    /// <summary>Gets whether this run has random seeds, as in the long level.</summary>
+    /// <summary>Gets whether this run includes random seeds, as the long suite does.</summary>
     public static bool AreRandom => Setting == "random";
 
     /// <summary>Gets whether SWARM_SEEDS names a seed or a range.</summary>
@@ -23,10 +23,10 @@ internal static class TestSeeds
     /// <summary>Gets whether this is the quick run of a plain <c>./test.sh</c>, which samples seeds and leaves out slow tests.</summary>
     public static bool IsQuickRun => Setting == "quick";
 
-    /// <summary>Gets the seeds of a simulation for this run. Each of them fits into an <see cref="int"/>, unless it was chosen.</summary>
+    /// <summary>Gets a simulation's seeds for this run. Unless chosen explicitly, each fits in an <see cref="int"/>.</summary>
     /// <param name="fast">The number of seeds in the fast suite. The quick run uses the first quarter, rounded up.</param>
-    /// <param name="all">The number of fixed seeds in the long level. A quarter of this number is added as random seeds.</param>
-    /// <param name="failedBefore">Random seeds that have found a fault. Only the quick run may leave them out.</param>
+    /// <param name="all">The number of fixed seeds in the long suite, which adds a quarter as many random seeds.</param>
+    /// <param name="failedBefore">Regression seeds that have exposed bugs. The quick run may skip them.</param>
     public static ulong[] Of(int fast, int all, params ulong[] failedBefore)
     {
         if (AreChosen)
@@ -47,12 +47,12 @@ internal static class TestSeeds
         return [.. Range(1, all), .. failedBefore, .. Range((ulong)Random.Shared.Next(FirstRandom, int.MaxValue - all), all / 4)];
     }
 
-    /// <summary>Gets the size of a test for this run, for example a number of iterations.</summary>
-    /// <param name="fast">The size in the fast level.</param>
-    /// <param name="all">The size in the long level.</param>
+    /// <summary>Selects a test size, such as an iteration count, for the current suite.</summary>
+    /// <param name="fast">The size in the fast suite.</param>
+    /// <param name="all">The size in the long suite.</param>
     public static int Size(int fast, int all) => AreRandom ? all : fast;
 
-    /// <summary>Runs a simulation for each seed. An error names the seed.</summary>
+    /// <summary>Runs a simulation for each seed, including the seed in any failure message.</summary>
     public static void ForEach(this ulong[] seeds, Action<ulong> simulate)
     {
         foreach (ulong seed in seeds)

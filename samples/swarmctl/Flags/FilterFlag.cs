@@ -45,7 +45,7 @@ internal sealed class FilterFlag
 
             if (key == Until)
             {
-                _ = LogStart.Parse(value); // Reports a mistake before the command changes anything.
+                _ = LogStart.Parse(value); // Validate before the command changes anything.
             }
 
             return [(key, value)];

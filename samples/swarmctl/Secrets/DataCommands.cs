@@ -121,7 +121,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
             {
                 if (removed.Contains(name))
                 {
-                    return; // An earlier argument has removed all versions, and this argument is one of them.
+                    return; // An earlier argument already removed every version, including this one.
                 }
 
                 IReadOnlyList<T> versions = await Operations(run).ListVersionsAsync(name, run.Cancellation);

@@ -14,7 +14,7 @@ internal sealed class ComposeFlags
             "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files: the last has priority",
             "path"
         )
-        .WithAlias("-c", "--bundle-file"); // Docker 1.12 to 19.03 has the second name.
+        .WithAlias("-c", "--bundle-file"); // The latter is from Docker 1.12 to 19.03.
 
     private readonly Option<string[]> _profiles = Flag.Texts("--profile", "Also use the services of this profile", "name");
 

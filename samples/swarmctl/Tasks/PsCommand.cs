@@ -89,7 +89,7 @@ internal static class PsCommand
                 }
                 catch (SwarmException e) when (request.ServiceIds.Count + request.NodeIds.Count > 0)
                 {
-                    missing = e; // As in docker, the tasks of the others are still shown.
+                    missing = e; // Like docker, still list the remaining tasks.
                 }
             }
 

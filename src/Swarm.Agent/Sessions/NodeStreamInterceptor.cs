@@ -14,7 +14,7 @@ namespace Swarm.Agent.Sessions;
 /// <param name="manager">The invoker for calls to the manager.</param>
 /// <param name="mailbox">The mailbox in which the stream is read.</param>
 /// <param name="closed">A token that is canceled when the session closes.</param>
-#pragma warning disable CA1001 // The callers dispose the shared call, and the end of the session cancels it.
+#pragma warning disable CA1001 // Callers dispose the shared call, and closing the session cancels it.
 internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox, CancellationToken closed) : Interceptor
 #pragma warning restore CA1001
 {

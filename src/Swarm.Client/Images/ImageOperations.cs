@@ -308,7 +308,7 @@ public class ImageOperations
         long sent = 0;
         try
         {
-            await requests.WriteAsync(new LoadImagesRequest { Nodes = nodes }, CancellationToken.None); // The token already cancels the call.
+            await requests.WriteAsync(new LoadImagesRequest { Nodes = nodes }, CancellationToken.None); // The token cancels the call.
             while (await archive.ReadAtLeastAsync(chunk, chunk.Length, throwOnEndOfStream: false, cancellationToken) is > 0 and var count)
             {
                 await requests.WriteAsync(new LoadImagesRequest { Data = ByteString.CopyFrom(chunk, 0, count) }, CancellationToken.None);

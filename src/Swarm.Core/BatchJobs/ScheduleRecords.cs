@@ -61,7 +61,7 @@ public static class ScheduleRecords
         }
         catch (InvalidProtocolBufferException)
         {
-            return new ScheduleStatus(); // Another program can have written the resource.
+            return new ScheduleStatus(); // Another program may have written the resource.
         }
     }
 

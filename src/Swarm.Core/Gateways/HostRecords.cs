@@ -26,7 +26,7 @@ public static class HostRecords
         }
         catch (InvalidProtocolBufferException)
         {
-            return null; // Another program can have written the resource.
+            return null; // Another program may have written the resource.
         }
     }
 }

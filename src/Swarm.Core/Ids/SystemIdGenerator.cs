@@ -14,7 +14,7 @@ public sealed class SystemIdGenerator : IIdGenerator
     public string NewId()
     {
         Span<byte> bytes = stackalloc byte[SwarmId.RandomBytes];
-#pragma warning disable RS0030 // This is the I/O adapter for real programs. Simulations use a seed.
+#pragma warning disable RS0030 // This is the production I/O adapter. Simulations use a seed.
         RandomNumberGenerator.Fill(bytes);
 #pragma warning restore RS0030
         return SwarmId.Format(bytes);

@@ -70,7 +70,7 @@ public abstract class Mailbox : SynchronizationContext
             return;
         }
 
-#pragma warning disable RS0030 // The continuation runs on the thread that ends the task, so a simulation stays deterministic.
+#pragma warning disable RS0030 // The continuation runs on the completing thread, so simulations stay deterministic.
         _ = task.ContinueWith(
             static (failed, mailbox) => ((Mailbox)mailbox!).Post(static state => ((Task)state!).GetAwaiter().GetResult(), failed),
             this,

@@ -41,7 +41,7 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     public Mailbox Create(string name) => new ThreadPoolMailbox(name, Time, OnUnhandled);
 
     /// <inheritdoc/>
-#pragma warning disable RS0030 // In a mailbox, code that blocks on its own tasks would never end.
+#pragma warning disable RS0030 // Code that blocks on its own tasks would deadlock in a mailbox.
     public Task RunApplicationCodeAsync(string name, Func<Task> code) => Task.Run(code);
 
     /// <inheritdoc/>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable RS0030 // This is the I/O adapter between mailboxes and vital threads.
+#pragma warning disable RS0030 // This I/O adapter runs mailboxes on dedicated threads.
 using System.Collections.Concurrent;
 using System.Diagnostics;
 

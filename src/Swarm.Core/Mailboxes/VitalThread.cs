@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable RS0030 // This is the I/O adapter for threads that the application cannot occupy.
+#pragma warning disable RS0030 // This I/O adapter provides threads the application cannot starve.
 using System.ComponentModel;
 using System.Diagnostics.Metrics;
 

@@ -10,7 +10,7 @@ namespace Swarm.Core.Internal;
 /// The scheduler to check for stalled work, about ten times per second on a manager and twice per second elsewhere.
 /// </param>
 /// <param name="context">The synchronization context for timer callbacks.</param>
-#pragma warning disable CA1001 // The event lives as long as the factory of the mailboxes, which has no end.
+#pragma warning disable CA1001 // The event lives as long as the mailbox factory, which is never disposed.
 internal sealed class VitalTimers(TimeProvider clock, VitalScheduler scheduler, VitalMailbox context) : TimeProvider
 #pragma warning restore CA1001
 {

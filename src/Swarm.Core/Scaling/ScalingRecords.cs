@@ -39,7 +39,7 @@ public static class ScalingRecords
         }
         catch (InvalidProtocolBufferException)
         {
-            return new ScalingStatus(); // Another program can have written the resource.
+            return new ScalingStatus(); // Another program may have written the resource.
         }
     }
 }

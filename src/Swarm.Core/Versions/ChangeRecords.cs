@@ -51,7 +51,7 @@ public static class ChangeRecords
         }
         catch (InvalidProtocolBufferException)
         {
-            return null; // A manager of another kind can have written the resource.
+            return null; // Another kind of manager may have written the resource.
         }
     }
 }

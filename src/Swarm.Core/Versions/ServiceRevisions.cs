@@ -49,7 +49,7 @@ public static class ServiceRevisions
         }
         catch (InvalidProtocolBufferException)
         {
-            return null; // Another program can have written the resource.
+            return null; // Another program may have written the resource.
         }
     }
 

@@ -100,7 +100,7 @@ public static class DataLocationRecords
         }
         catch (InvalidProtocolBufferException)
         {
-            return null; // Another program can have written the resource.
+            return null; // Another program may have written the resource.
         }
     }
 

@@ -238,7 +238,7 @@ internal sealed class ClusterReader(SwarmClient client)
         }
         catch (SwarmException)
         {
-            return null; // A node that joins has no certificate yet.
+            return null; // A joining node has no certificate yet.
         }
     }
 

@@ -1,23 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-// Uses the code after '#' in the address, and then opens the dashboard.
+// Redeems the code in the URL fragment, then opens the dashboard.
 import { readSession, removeSession, storeSession, withSession } from "./scripts/session.js";
 
 const status = document.getElementById("status");
-addEventListener("hashchange", open); // A new link in the same tab changes only this part of the address.
+addEventListener("hashchange", open); // Opening a new link in the same tab changes only the fragment.
 await open();
 
 async function open() {
-  // The address can also contain a part of the dashboard, which starts with a slash.
+  // A fragment that starts with a slash is a dashboard route.
   const place = location.hash.startsWith("#/") ? location.hash : "";
   const code = place ? "" : location.hash.slice(1);
   if (code) {
-    // The code works only once, so nobody needs it in the history.
+    // The code is single-use, so drop it from the history.
     history.replaceState(null, "", location.pathname);
   }
 
   const problem = code && await use(code);
 
-  // An earlier session can still exist, also if the link was already used.
+  // An earlier session may still be valid even if the link was already used.
   const access = readSession() && await fetch("api/access", { headers: withSession() }).catch(() => null);
   if (access?.ok) {
     location.replace("./" + place);
@@ -29,7 +29,7 @@ async function open() {
   }
 }
 
-/** Signs the user in. Returns the reason if this is not possible. */
+/** Signs the user in. Returns the reason on failure. */
 async function use(code) {
   try {
     const response = await fetch("login", {

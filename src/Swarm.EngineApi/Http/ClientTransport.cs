@@ -44,7 +44,7 @@ internal sealed class ClientTransport(IOptions<SocketTransportOptions> options, 
 /// Lets a request keep a half-closed connection open. Kestrel normally closes the connection when the client shuts down its side, but
 /// <c>echo hi | docker exec -i C cat</c> does exactly that before waiting for output. Thread-safe.
 /// </summary>
-#pragma warning disable CA1001 // The web server uses the token until the end of the connection. The source has no timer.
+#pragma warning disable CA1001 // The web server uses the token until the connection closes. The source has no timer.
 internal sealed class ClientConnection
 #pragma warning restore CA1001
 {

@@ -68,7 +68,7 @@ internal static class GoJsonErrors
                 .Properties.FirstOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
             if (property is null || value.ValueKind != JsonValueKind.Object)
             {
-                return null; // Go does not name the position in a list.
+                return null; // Go does not report the list index.
             }
 
             value = value.EnumerateObject().LastOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;

@@ -222,7 +222,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         bool isId = network.Id.StartsWith(reference, StringComparison.Ordinal);
         if (!isId && IsPredefined(network))
         {
-            return null; // Both sides have the networks host and bridge. Users mean those of the engine.
+            return null; // The host and bridge networks exist on both sides; users mean the engine's.
         }
 
         return isId || !await engine.HasNetworkAsync(reference, request.Aborted)

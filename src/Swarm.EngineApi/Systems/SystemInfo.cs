@@ -14,8 +14,8 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Systems;
 
 /// <summary>
-/// Builds the <c>GET /info</c> response by adding this node's cluster state to the Docker Engine's response. All other fields, including
-/// unknown ones, pass through unchanged.
+/// Builds the <c>GET /info</c> response by adding this node's cluster state and warnings to the Docker Engine's response. All other fields,
+/// including unknown ones, pass through unchanged.
 /// </summary>
 internal static class SystemInfo
 {

@@ -6,7 +6,7 @@ namespace Swarm.Jobs;
 /// <summary>
 /// One execution of a claim on this host: a job attempt, a key activation or a lock acquisition. Confined to one mailbox.
 /// </summary>
-#pragma warning disable CA1001 // A stop request can arrive after the work has ended. So the source of the token is never disposed.
+#pragma warning disable CA1001 // A stop request can arrive after the work finishes, so the token source is never disposed.
 internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
 #pragma warning restore CA1001
 {

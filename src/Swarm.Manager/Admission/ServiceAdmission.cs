@@ -150,7 +150,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         }
 
         ServiceSpec stored = change.Service.Spec;
-#pragma warning disable CS0612 // The field is deprecated on the wire, and this is the rule about it.
+#pragma warning disable CS0612 // This rule validates the deprecated wire field.
         bool isUnchanged = change.Spec.Networks.Equals(stored.Networks);
 #pragma warning restore CS0612
         violations.Require(ControlRules.ServiceNetworksMoved, isUnchanged || !change.Spec.Task.Networks.Equals(stored.Task.Networks));

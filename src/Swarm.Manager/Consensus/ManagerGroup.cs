@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// Coordinates this manager with its peers: forwards calls to the leader, promotes and demotes managers, and applies cluster settings to
 /// the log. This type is thread-safe.
 /// </summary>
-#pragma warning disable CA1001 // StartStopList disposes the parts of this class.
+#pragma warning disable CA1001 // StartStopList disposes the components.
 internal sealed class ManagerGroup : IOtherManagers
 #pragma warning restore CA1001
 {

@@ -22,7 +22,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;
     private readonly ConcurrentQueue<OwnEntry> _ownEntries = new();
-    private readonly EntryWriter _writer = new(); // Only the writer of the store proposes entries.
+    private readonly EntryWriter _writer = new(); // Only the store writer proposes entries.
     private readonly EntryReader _reader = new(); // Only one work queue applies entries.
     private readonly Lock _gate = new();
     private ulong _leadingTerm;

@@ -158,7 +158,7 @@ internal abstract record DispatcherCommand(string Name)
                     status.AppliedAt = transaction.Now;
                     if (status.Timestamp is not null && status.Timestamp.ToTime() is null)
                     {
-                        status.Timestamp = transaction.Now; // The time is invalid. Readers could fail to parse it.
+                        status.Timestamp = transaction.Now; // Readers could fail to parse an invalid timestamp.
                     }
 
                     transaction.Update(task.WithStatus(status));

@@ -441,7 +441,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         _sessions.Refresh(node.Id, _view);
         if (IsLost(node))
         {
-            _assignments.Pause(node.Id); // The node connected again while this state was being written.
+            _assignments.Pause(node.Id); // The node reconnected while this state was being written.
         }
         else
         {

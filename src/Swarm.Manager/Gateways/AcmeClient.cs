@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable RS0030 // This I/O adapter calls an authority over HTTPS.
+#pragma warning disable RS0030 // This I/O adapter calls a CA over HTTPS.
 using System.Buffers.Text;
 using System.Net;
 using System.Net.Http.Headers;

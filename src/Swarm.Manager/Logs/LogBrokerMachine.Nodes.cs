@@ -121,7 +121,7 @@ internal sealed partial class LogBrokerMachine
         {
             if (line.Timestamp.ToTime() is null)
             {
-                line.Timestamp = null; // The time is invalid. Readers could fail to parse it.
+                line.Timestamp = null; // Readers could fail to parse an invalid timestamp.
             }
         }
 

@@ -118,7 +118,7 @@ internal static class RevisionHistory
         string name = ServiceRevisions.GetNamePrefix(serviceId) + revision.Number.ToString(CultureInfo.InvariantCulture);
         if (tx.GetByName<Resource>(name) is not null)
         {
-            return; // Another program has written it. The history must not prevent the change of the service.
+            return; // Written by another program. History must not block the service update.
         }
 
         ManagedKinds.EnsureExists(tx, ServiceRevisions.Kind, "Earlier specs of services. The managers write these resources.");

@@ -118,7 +118,7 @@ public static class HostedWork
 
         try
         {
-#pragma warning disable CA1849 // CancelAsync would use the thread pool, where a simulation cannot follow.
+#pragma warning disable CA1849 // CancelAsync would use the thread pool, escaping the simulation.
             end.Cancel();
 #pragma warning restore CA1849
         }

@@ -13,7 +13,7 @@ namespace Swarm.Hosting;
 /// Receives broadcasts from every manager's relay and publishes through one of them. <see cref="Publish"/>, <see cref="Subscriptions"/> and
 /// the <c>HostFeature</c> overrides are thread-safe. Other members must be used on the runner's mailbox.
 /// </summary>
-#pragma warning disable CA1001 // The stop disposes the timer.
+#pragma warning disable CA1001 // Stopping disposes the timer.
 internal sealed class BroadcastRunner : HostFeature
 #pragma warning restore CA1001
 {

@@ -9,7 +9,7 @@ namespace Swarm.Rpc;
 /// next call on the connection, so a leftover read could consume that call's request.
 /// </summary>
 /// <param name="inner">The underlying request stream.</param>
-#pragma warning disable CA1001 // The token source has no timer, and a service can still cancel a read after the end.
+#pragma warning disable CA1001 // The token source has no timer, and a service may cancel a read after completion.
 internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStreamReader<T>
 #pragma warning restore CA1001
 {

@@ -8,7 +8,7 @@ namespace Swarm.Rpc;
 /// resources for the next call on the connection, so a leftover write could corrupt that call's responses.
 /// </summary>
 /// <param name="inner">The underlying response stream, which must support canceling writes.</param>
-#pragma warning disable CA1001 // The token source has no timer, and a write can still use its token after the end.
+#pragma warning disable CA1001 // The token source has no timer, and a write may use its token after completion.
 internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerStreamWriter<T>
 #pragma warning restore CA1001
 {

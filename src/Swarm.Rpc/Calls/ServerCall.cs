@@ -6,7 +6,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>The server side of an in-memory or link call. The service method runs in a mailbox.</summary>
-#pragma warning disable CA1001 // The token source has no timer. Services can use its token after the call has ended.
+#pragma warning disable CA1001 // The token source has no timer. Services may use its token after the call completes.
 internal abstract class ServerCall
 #pragma warning restore CA1001
 {

@@ -10,7 +10,7 @@ namespace Swarm.Rpc.InMemory;
 /// A simulated network connection that performs a handshake and then carries calls in both directions. The client and server sides run in
 /// their respective mailboxes and share only lock-protected state.
 /// </summary>
-#pragma warning disable CA1001 // Break always ends a link, and disposes its timers.
+#pragma warning disable CA1001 // Break always closes a link and disposes timers.
 internal sealed class InMemoryLink
 #pragma warning restore CA1001
 {

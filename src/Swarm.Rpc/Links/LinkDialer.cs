@@ -11,7 +11,7 @@ namespace Swarm.Rpc.Links;
 /// <summary>
 /// Establishes a link by resolving the host name, connecting and performing the TLS handshake. Runs on the handshake poller.
 /// </summary>
-#pragma warning disable CA1001 // Stop closes the socket, on the thread of the poller.
+#pragma warning disable CA1001 // Stop closes the socket on the poller thread.
 internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer tls, TimeSpan timeout)
 #pragma warning restore CA1001
 {

@@ -55,7 +55,7 @@ internal static class OutOfMemory
         };
         try
         {
-#pragma warning disable CS0618 // The other overload never stops calling back. Here, the first line is sufficient.
+#pragma warning disable CS0618 // The other overload never stops calling back, and we only need the first line.
             await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
 #pragma warning restore CS0618
             using var reader = new StreamReader(stream);

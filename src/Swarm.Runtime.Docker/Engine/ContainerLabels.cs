@@ -9,8 +9,8 @@ namespace Swarm.Runtime.Docker.Containers;
 internal static class ContainerLabels
 {
     /// <summary>
-    /// The ID of the node that created the container. This label is specific to this project. A node only modifies containers labeled with
-    /// its current ID or a former one (see <see cref="Driver"/>).
+    /// The ID of the node that created the container. This label is specific to this project. A node only manages containers labeled with
+    /// its current ID or a former one (see <see cref="Driver"/>), although it may disconnect and reconnect others on its networks.
     /// </summary>
     public const string Owner = "swarm.owner.node.id";
 

@@ -118,7 +118,7 @@ internal sealed class EngineEvents(
         {
             Filters = EngineAccess.Filters(("type", ["container"]), ("label", [ContainerLabels.Owner])),
         };
-#pragma warning disable CS0618 // The other overload does not report when the stream is open. So earlier events could be missed.
+#pragma warning disable CS0618 // The other overload does not signal when the stream opens, so early events could be missed.
         await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
 #pragma warning restore CS0618
         if (lost)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable RS0030 // This I/O adapter starts processes. It needs a separate thread, because it changes the credentials of the thread.
+#pragma warning disable RS0030 // This I/O adapter spawns processes on a dedicated thread because it changes thread credentials.
 using System.Runtime.InteropServices;
 using System.Text;
 using Microsoft.Win32.SafeHandles;

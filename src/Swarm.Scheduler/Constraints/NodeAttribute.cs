@@ -90,7 +90,7 @@ internal readonly struct NodeAttribute
     public bool IsKnown(Node node) =>
         Kind switch
         {
-            Source.Hostname => node.Description?.Hostname is { Length: > 0 }, // The name can belong to another node.
+            Source.Hostname => node.Description?.Hostname is { Length: > 0 }, // The name may belong to another node.
             Source.Address or Source.Os or Source.Architecture => Of(node) is { Length: > 0 },
             Source.EngineLabel => Of(node) is { Length: > 0 } || node.Description.IsComplete(),
             _ => true,

@@ -131,7 +131,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
             _editor.Put(written, old, packs: false);
             if (_keepsTasks && written is ClusterTask task)
             {
-                task.Meta = old?.Meta; // The transaction can run again and write the same task.
+                task.Meta = old?.Meta; // The transaction may rerun and write the same task.
             }
         }
 

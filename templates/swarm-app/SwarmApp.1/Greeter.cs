@@ -2,7 +2,7 @@ using Swarm.Runtime;
 
 namespace SwarmApp._1;
 
-/// <summary>Logs a greeting every ten seconds. Replace it by your own work.</summary>
+/// <summary>Logs a greeting every ten seconds. Replace this with your own background service.</summary>
 public sealed class Greeter(InProcessTaskContext task, ILogger<Greeter> logger) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

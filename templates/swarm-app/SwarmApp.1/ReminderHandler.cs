@@ -2,10 +2,10 @@ using Swarm.Jobs;
 
 namespace SwarmApp._1;
 
-/// <summary>A request of a job. The cluster stores it as JSON.</summary>
+/// <summary>The job's payload, which the cluster stores as JSON.</summary>
 public sealed record SendReminder(int Order);
 
-/// <summary>Runs each request at least once, on any host. Replace it by your own job.</summary>
+/// <summary>Handles each reminder at least once, on any host. Replace this with your own handler.</summary>
 public sealed class ReminderHandler : IJobHandler<SendReminder>
 {
     public Task HandleAsync(SendReminder job, JobAttempt attempt, CancellationToken cancellationToken)

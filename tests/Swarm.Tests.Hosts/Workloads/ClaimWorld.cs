@@ -14,17 +14,20 @@ using NodeRole = Swarm.Api.NodeRole;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>A workload of jobs, keys and locks that calls the delegates of this class. The hosts have the default options. The first three are managers.</summary>
+/// <summary>
+/// Simulates jobs, keyed work and locks, with handlers that tests supply as delegates. Hosts use the default options, and the first three
+/// are managers.
+/// </summary>
 internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachine>(seed, keepsLogs: true)
 {
-    /// <summary>Gets or sets the work of the hosts that start from now on.</summary>
+    /// <summary>Gets or sets the application setup for hosts that start later.</summary>
     public Action<ISwarmBuilder> Application { get; set; } =
         static node => node.AddJob<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
 
-    /// <summary>Gets or sets the memory of the hosts that start from now on. Null: no limit.</summary>
+    /// <summary>Gets or sets the memory limit in bytes for hosts that start later, or null for no limit.</summary>
     public long? MemoryLimit { get; set; }
 
-    /// <summary>Gets the addresses of DNS names other than those of the machines.</summary>
+    /// <summary>Gets additional DNS records. Machine names resolve automatically.</summary>
     public Dictionary<string, IPAddress[]> Dns { get; } = [];
 
     public Func<MailRun, Task> OnMail { get; set; } = static _ => Task.CompletedTask;
@@ -34,10 +37,10 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     /// <summary>Gets all attempts that have started.</summary>
     public List<MailRun> Mails { get; } = [];
 
-    /// <summary>Gets all starts of keys.</summary>
+    /// <summary>Gets all keyed work runs that have started.</summary>
     public List<TenantRun> Tenants { get; } = [];
 
-    /// <summary>Gets the leader. During an election, it gets any host that runs.</summary>
+    /// <summary>Gets the leader, or any running host during an election.</summary>
     public SimulatedMachine Leader => FindLeader() ?? Machines.First(static m => !m.IsOff);
 
     public StoreView State => Leader.Node.Manager!.Writer.Committed;
@@ -63,7 +66,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
         return host;
     }
 
-    /// <summary>Gives the workers the rights of clients, as peers have them.</summary>
+    /// <summary>Grants workers the same client permissions that peers have.</summary>
     public ClaimWorld TrustWorkers()
     {
         string id = State.All<Api.Objects.Cluster>().Single().Id;
@@ -79,7 +82,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
         Kill(machine);
     }
 
-    /// <summary>Starts a call in the application of a host.</summary>
+    /// <summary>Starts a call from a host's application without waiting for it.</summary>
     public Task<T> Begin<T>(int host, Func<Caller, Task<T>> call) =>
         Machines[host].Host.Create("caller").RunAsync(() => call(new Caller(Machines[host].Program.Services)));
 
@@ -90,7 +93,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
 
     public SwarmException Fails(int host, Func<Caller, Task> call) => Assert.ThrowsAny<SwarmException>(() => Call(host, call));
 
-    /// <summary>Sends any command with the identity of a host.</summary>
+    /// <summary>Sends an arbitrary command as the specified host.</summary>
     public void Send(int host, ClaimCommand command) => Call(host, c => c.Runner.CallAsync(command, default));
 
     /// <summary>Sends an action with an empty body for a claim.</summary>
@@ -108,7 +111,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
             )
         );
 
-    /// <summary>Copies a command, and gives it an action with an empty body.</summary>
+    /// <summary>Clones a command and sets its action, leaving the action's body empty.</summary>
     public static ClaimCommand WithAction(ClaimCommand target, ClaimAction action)
     {
         ClaimCommand command = target.Clone();
@@ -175,7 +178,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
             }
             catch (InvalidOperationException)
             {
-                // The manager has ended the call. The response has the reason.
+                // The manager closed the stream early. Awaiting the response surfaces the reason.
             }
 
             return await call;

@@ -16,8 +16,8 @@ using Swarm.Testing;
 namespace Swarm.Tests.Hosts;
 
 /// <summary>
-/// The workload is the test itself: inside <see cref="Run"/>, it starts, calls and stops nodes without an application. Their certificates
-/// are real, and their network has no delay.
+/// A simulation driven by the test itself, which starts, calls and stops bare nodes inside <see cref="Run"/>. Nodes use real certificates
+/// and a zero-latency network.
 /// </summary>
 internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
 {
@@ -37,10 +37,10 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
 
     public TimeProvider Time => _test.Time;
 
-    /// <summary>Gets or sets the function that creates the executors of the next nodes.</summary>
+    /// <summary>Gets or sets the executor factory for nodes created later.</summary>
     public Func<SimulatedHost, IReadOnlyList<IExecutor>> Executors { get; set; } = static host => [new InProcessExecutor(host)];
 
-    /// <summary>Gets or sets the addresses of each DNS name.</summary>
+    /// <summary>Gets or sets the addresses that every DNS name resolves to.</summary>
     public IPAddress[] Dns { get; set; } = [];
 
     public static Task SetRoleAsync(SwarmNode through, SwarmNode node, NodeRole role) =>
@@ -51,7 +51,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
 
     public static JoinTokens TokensOf(SwarmNode manager) => manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens;
 
-    /// <summary>Returns the options with which a node joins the cluster of a manager as a worker.</summary>
+    /// <summary>Returns a callback that configures a node to join the specified manager's cluster as a worker.</summary>
     public static Action<SwarmNodeOptions> WorkerOf(SwarmNode manager) => Join(manager, MemberOf(manager, manager)!.Addr, NodeRole.Worker);
 
     public SimulatedMachine AddMachine(string name)
@@ -71,7 +71,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
         }
     }
 
-    /// <summary>Creates a node in a new process, and does not start it.</summary>
+    /// <summary>Creates an unstarted node in a new process.</summary>
     public SwarmNode Node(
         SimulatedMachine machine,
         Action<SwarmNodeOptions>? configure = null,
@@ -105,11 +105,11 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
         return [.. nodes];
     }
 
-    /// <summary>Starts a node that joins the cluster of another node.</summary>
+    /// <summary>Starts a node and joins it to the specified manager's cluster.</summary>
     public Task<SwarmNode> JoinAsync(SimulatedMachine machine, SwarmNode manager, SimulatedMachine at, NodeRole role) =>
         StartAsync(machine, Join(manager, at.Endpoint, role));
 
-    /// <summary>Connects to a manager from another computer, with any certificate.</summary>
+    /// <summary>Connects to a manager from outside the cluster, using the specified credentials.</summary>
     public IRpcConnection Connect(SimulatedMachine manager, NodeCredentials credentials) =>
         AddComputer("caller", _test.Create("caller"))
             .CreateConnector(RpcTrust.Mutual(new NodeCredentialsSource(credentials)))
@@ -119,7 +119,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
 
     public Task WaitForLineAsync(string text) => WaitUntilAsync($"the log contains '{text}'", () => Logged(text) > 0);
 
-    /// <summary>Waits until a condition is true. If it stays false, the error describes the given managers.</summary>
+    /// <summary>Waits until a condition is met. On timeout, the failure message includes the given managers' state.</summary>
     public async Task WaitUntilAsync(string what, Func<bool> holds, params SwarmNode[] managers)
     {
         DateTimeOffset limit = Loop.Now + (Limit / 3);
@@ -136,7 +136,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
 
     protected override IPAddress[] Resolve(SimulatedMachine machine, string name) => Dns;
 
-    // A change of the root certificate does not wait for nodes that have stopped.
+    // Don't let root CA rotation wait for stopped nodes.
     protected override SwarmManagerOptions CreateManagerOptions()
     {
         var options = new SwarmManagerOptions { Ca = new CaOptions { RootRotationPatience = TimeSpan.Zero } };

@@ -3,7 +3,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>A second job kind in a <see cref="ClaimWorld"/>. It runs like a mail, and is in the list of mails.</summary>
+/// <summary>A second job kind for <see cref="ClaimWorld"/>, handled and recorded like a mail job.</summary>
 internal sealed record Parcel(string To);
 
 internal sealed class ParcelHandler(ClaimWorld world, SimulatedMachine host) : IJobHandler<Parcel>

@@ -11,7 +11,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>The program of each simulated host, and what all its copies have really done.</summary>
+/// <summary>The application that every simulated host runs. It records the work actually performed across all hosts.</summary>
 internal sealed class SimulatedApplication
 {
     public const string Network = "inside";
@@ -21,25 +21,25 @@ internal sealed class SimulatedApplication
     public const string Scaled = "consumer";
     public const int LoadPerReplica = 10;
 
-    /// <summary>Gets or sets the number of waiting messages, on which <see cref="Scaled"/> scales.</summary>
+    /// <summary>Gets or sets the message backlog that drives autoscaling of <see cref="Scaled"/>.</summary>
     public int Load { get; set; } = LoadPerReplica;
 
     private readonly Dictionary<string, (string ServiceId, ulong Slot)> _slots = [];
     private readonly List<string> _killedTasks = [];
 
-    /// <summary>Gets the tasks that run, each with its machine.</summary>
+    /// <summary>Gets the running tasks and their machines.</summary>
     public List<(string Machine, string TaskId)> Tasks { get; } = [];
 
-    /// <summary>Gets the copies of the leader-only work that run.</summary>
+    /// <summary>Gets the running instances of the leader-only service.</summary>
     public List<(string Machine, long Term)> Leaders { get; } = [];
 
-    /// <summary>Gets the fencing tokens of all copies of the leader-only work.</summary>
+    /// <summary>Gets the fencing token of every leader-only instance started so far.</summary>
     public List<long> Terms { get; } = [];
 
-    /// <summary>Gets the numbers of the runs of <see cref="Job"/> that have completed.</summary>
+    /// <summary>Gets the completed iterations of <see cref="Job"/>.</summary>
     public SortedSet<ulong> CompletedRuns { get; } = [];
 
-    /// <summary>Gets the planned times for which the job of the application has completed.</summary>
+    /// <summary>Gets the scheduled times of the recurring job's completed occurrences.</summary>
     public HashSet<DateTimeOffset?> CompletedTimes { get; } = [];
 
     public void AddTo(ISwarmBuilder node, string machine)
@@ -129,7 +129,7 @@ internal sealed class SimulatedApplication
                 }
                 catch (Exception e) when (e is RpcException or SwarmException)
                 {
-                    // The next attempt follows.
+                    // Retry on the next iteration.
                 }
             }
         }
@@ -143,7 +143,7 @@ internal sealed class SimulatedApplication
             );
             while (await call.ResponseStream.MoveNext(stoppingToken))
             {
-                // The rules read the certificates from the cluster state.
+                // Discard updates. The invariant checks read certificates from the cluster state.
             }
         }
     }

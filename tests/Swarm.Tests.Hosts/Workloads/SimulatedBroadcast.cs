@@ -9,8 +9,8 @@ using Swarm.Testing;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>Lets each process publish and subscribe, from its start to its end. It checks what the broadcast promises.</summary>
-/// <param name="isBusy">Says whether the processes publish now.</param>
+/// <summary>Verifies the broadcast delivery guarantees by having every process publish and subscribe throughout its lifetime.</summary>
+/// <param name="isBusy">Returns whether processes should currently be publishing.</param>
 internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 {
     // Detecting a silent relay and replacing a stalled forwarder take about four seconds each.
@@ -19,10 +19,12 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
     private readonly SeededRandom _random = loop.ForkRandom();
     private readonly List<Member> _members = [];
 
-    /// <summary>Gets the first message that arrived twice or out of order, or that <see cref="RequireHeard"/> missed.</summary>
+    /// <summary>
+    /// Gets a description of the first message that was duplicated, reordered or found missing by <see cref="RequireHeard"/>.
+    /// </summary>
     public string? Violation { get; private set; }
 
-    /// <summary>Gets who was first told of a gap, and when. The gap of a slow start does not count.</summary>
+    /// <summary>Gets the recipient and time of the first gap notification, ignoring gaps caused by a slow startup.</summary>
     public string? FirstGap { get; private set; }
 
     private DateTimeOffset Now => loop.Now;
@@ -37,7 +39,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
                 services.GetRequiredService<IClusterBroadcast>().GetTopic<News>("news")
             ));
 
-    /// <summary>Finds a message of which a running subscriber has neither the content nor a notice.</summary>
+    /// <summary>Finds a message that a running subscriber missed without being notified of a gap.</summary>
     public string? FindProblem() =>
         _members
             .Where(static receiver => receiver.Runs)
@@ -83,7 +85,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
             return null;
         }
 
-        // Nobody can know what a process has published after it was cut off, if it never returns. The notice was that of its loss.
+        // If a sender is cut off and never returns, its later messages can't be detected. The gap reported when it was lost covers them.
         bool isUnknowable = !sender.Runs && (received.Count == 0 || receiver.LastGap >= sender.Published[received.Max]);
         return isUnknowable
             ? null
@@ -94,10 +96,10 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
 
     private sealed class Member(SimulatedBroadcast all, SimulatedHost host, IBroadcastTopic<News> topic) : IHostedLifecycleService
     {
-        // The relays keep 15 seconds of messages, and the first calls of a new host can be rejected.
+        // Relays retain messages for 15 seconds, and a new host's first calls may be rejected.
         private static readonly TimeSpan SlowStart = TimeSpan.FromSeconds(10);
 
-        // A receiver learns of the missed messages sender by sender, and waits 4 seconds for those of each.
+        // A receiver detects missed messages one sender at a time and waits 4 seconds for each sender's messages to arrive.
         private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(10);
 
         private readonly DateTimeOffset _created = all.Now;

@@ -9,10 +9,11 @@ using Swarm.Store;
 
 namespace Swarm.Tests.Hosts;
 
-// The jobs that use limits, partitions, priorities, batches, followers, unique ids, failure handlers and schedules, with a rule for each promise.
+// Exercises job limits, partitions, priorities, batches, continuations, unique keys, failure handlers and schedules, with an invariant for
+// each guarantee.
 internal sealed partial class SimulatedShop
 {
-    // Calls and faxes share this queue, so every rule for calls counts both kinds.
+    // Calls and faxes share this queue, so every invariant on calls counts both kinds.
     private const string PhoneQueue = "phone";
     private const int MaxCalls = 3;
     private const int MaxCallsOfHost = 2;
@@ -21,7 +22,7 @@ internal sealed partial class SimulatedShop
     private const int CallRateOfPartition = 3;
     private const string BigTenant = "big";
 
-    // Each new leader begins a new round.
+    // Allows for each new leader restarting the round-robin across partitions.
     private const int MaxTurnsOfOthers = 4;
 
     private static readonly TimeSpan CallPeriod = TimeSpan.FromSeconds(2);
@@ -37,7 +38,7 @@ internal sealed partial class SimulatedShop
     private readonly HashSet<string> _batchesWithCanceledJob = [];
     private readonly Dictionary<string, long> _positions = [];
 
-    // Pairs of jobs that become ready at the same time, and the first token of the one with the lower priority.
+    // Pairs of jobs that become ready simultaneously, with the lower-priority job's first fencing token.
     private readonly Dictionary<string, (DateTimeOffset Enqueued, long? LowToken)> _races = [];
     private DateTimeOffset? _syncRequested;
     private DateTimeOffset _syncedSince;
@@ -59,7 +60,7 @@ internal sealed partial class SimulatedShop
         RolledBack,
     }
 
-    /// <summary>Gets or sets whether a clock was set. A job that has ended by a wrong clock can lose its retention.</summary>
+    /// <summary>Gets or sets whether any clock has been changed. A job that finishes while a clock is wrong may be purged early.</summary>
     public bool WasClockSet { get; set; }
 
     private bool IsForgottenEarly(Exception error) =>
@@ -90,7 +91,8 @@ internal sealed partial class SimulatedShop
 
     private string? FindOfficeProblem(StoreView state)
     {
-        // A job that was beside three crashes fails, and so does what waits for it. The rule for orders checks that this has a reason.
+        // A job that was running during three crashes fails, along with its dependents. The order invariant verifies that such failures are
+        // justified.
         if (
             ListClaims("job/step/")
                 .Concat(ListClaims("job/call.failed/"))
@@ -112,7 +114,7 @@ internal sealed partial class SimulatedShop
             state.ResourcesByKind(ClaimRecords.ClaimKind, prefix).Select(ClaimRecords.ReadClaim).OfType<Claim>();
     }
 
-    // A job can lose its turn to a host that has stopped or has lost its lease, until the leader notices this.
+    // Until the leader notices that a host has stopped or lost its lease, a job can be assigned to that host and miss its turn.
     private bool IsCalmSince(DateTimeOffset time)
     {
         int count =
@@ -144,7 +146,7 @@ internal sealed partial class SimulatedShop
             $"{attempt.Partition} has exceeded its rate: {string.Join(", ", _callStarts.Select(static start => $"{start.Partition} {start.Time:ss.fff}"))}"
         );
 
-        // Positions and fencing tokens come from one counter of the leader.
+        // Positions and fencing tokens are comparable because the leader draws both from one counter.
         if (attempt.Partition == BigTenant)
         {
             _tokensOfBigTenant.Add(attempt.FencingToken);
@@ -157,7 +159,7 @@ internal sealed partial class SimulatedShop
         }
     }
 
-    // A job keeps its position in all its attempts. So another position is another job.
+    // A job's position is stable across attempts, so a different position indicates a duplicate job.
     private void RequireOneJob(string name, JobAttempt attempt)
     {
         long position = ((HostedAttempt)attempt).Run!.Claim.Position;
@@ -462,7 +464,7 @@ internal sealed partial class SimulatedShop
                 });
             _shop._promisedByTheClock.UnionWith(results.Select(static result => result.Id));
 
-            // The clock of the leader decides whether both were stored before their time.
+            // Check priority order only if both jobs were stored before they became due by the leader's clock.
             if (await manager.FindAsync(results[0].Id) is { WaitReason: JobWaitReason.Delay })
             {
                 _shop._races[key] = (enqueued, null);

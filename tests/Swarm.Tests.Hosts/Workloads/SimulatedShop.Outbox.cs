@@ -11,10 +11,11 @@ using Swarm.Runtime;
 
 namespace Swarm.Tests.Hosts;
 
-// Jobs that pass the outbox of a database which is sometimes down. SQLite completes each call on the thread of its caller, so a run can be repeated.
+// Enqueues jobs through the outbox of an intermittently unavailable database. SQLite completes every call synchronously, which keeps runs
+// deterministic.
 internal sealed partial class SimulatedShop
 {
-    // After this time, the cluster can have forgotten the job of a row that a lost relay has not deleted.
+    // The deduplication window. After it, a row that a failed relay never deleted may be enqueued again.
     private static readonly TimeSpan OutboxRetention = TimeSpan.FromMinutes(5);
 
     private readonly Dictionary<string, DateTimeOffset> _commitTimes = [];

@@ -12,12 +12,14 @@ using Swarm.Testing;
 
 namespace Swarm.Tests.Hosts;
 
-/// <summary>An application with jobs, keys and a lock. It records what its hosts really do, and checks what claims promise.</summary>
+/// <summary>
+/// A workload of jobs, keyed work and a lock that records what each host actually runs and verifies the guarantees that claims provide.
+/// </summary>
 internal sealed partial class SimulatedShop(SimulationLoop loop)
 {
     private const int Shards = 5;
 
-    // Work needs this time to end after its stop request, or after the end of a pause.
+    // How long work may take to stop after it is canceled or its host resumes from a pause.
     private static readonly TimeSpan StopTime = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan DeviceStartCost = TimeSpan.FromMilliseconds(10);
@@ -44,36 +46,36 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private DateTimeOffset _openUntil;
     private int _lastNumber;
 
-    /// <summary>Gets the first broken rule of those that hold at all times.</summary>
+    /// <summary>Gets the first safety invariant violation, if any.</summary>
     public string? Violation { get; private set; }
 
     public int Completed => _completed.Count;
 
-    /// <summary>Gets the number of devices that run. The start of each of them costs CPU time.</summary>
+    /// <summary>Gets the number of running devices. Starting a device consumes CPU time.</summary>
     public int Devices =>
         _holders.Count(static h => h.Name.StartsWith("key/d/", StringComparison.Ordinal) && !h.Stop.IsCancellationRequested);
 
-    /// <summary>Gets the longest time between the end of a shard and its next start.</summary>
+    /// <summary>Gets the longest time between a shard stopping and restarting.</summary>
     public TimeSpan LongestGap { get; private set; }
 
     /// <summary>Gets the number of calls that have failed on hosts that are in service.</summary>
     public int FailedCalls { get; private set; }
 
-    /// <summary>Gets or sets the function that checks whether the platform sends jobs to a host.</summary>
+    /// <summary>Gets or sets a predicate that indicates whether the platform is routing jobs to a host.</summary>
     public Func<SimulatedHost, bool> IsInService { get; set; } = static _ => true;
 
-    /// <summary>Gets or sets whether no node is removed while its process lives. A removal counts as a death.</summary>
+    /// <summary>Gets or sets whether the scenario never removes a live node. Such a removal would count as a crash.</summary>
     public bool NodesStay { get; set; }
 
-    /// <summary>Gets or sets the action that ends the process of a host, for a job that does this.</summary>
+    /// <summary>Gets or sets the callback that a poison job uses to crash its host.</summary>
     public Action<SimulatedHost> Crash { get; set; } = static _ => { };
 
-    /// <summary>Gets the number of starts of reports.</summary>
+    /// <summary>Gets the number of times a report job has started.</summary>
     public int Reports { get; private set; }
 
     public bool IsOpen => loop.Now < _openUntil;
 
-    /// <summary>Lets customers come for some time.</summary>
+    /// <summary>Generates customer traffic for the next 40 seconds.</summary>
     public void Open() => _openUntil = loop.Now + TimeSpan.FromSeconds(40);
 
     /// <summary>Gets whether the process that held a lease was really killed.</summary>
@@ -113,7 +115,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     public static Task SetDevicesAsync(IServiceProvider host, int count) =>
         host.GetRequiredService<IKeySet<Device>>().SetAsync(Enumerable.Range(0, count).Select(static number => $"{number}"));
 
-    /// <summary>Enqueues a job that works for some time, and then perhaps ends its process.</summary>
+    /// <summary>Enqueues a job that runs for the given time and then optionally crashes its process.</summary>
     public static Task<EnqueueResult> EnqueueReportAsync(
         IServiceProvider host,
         string key,
@@ -144,7 +146,10 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     public static Task DeleteReportAsync(IServiceProvider host, string key) =>
         host.GetRequiredService<IJobManager>().DeleteAsync(JobId.Create("report", key));
 
-    /// <summary>Notes which processes have orders. The leader can give one to a process that has just died, and cannot know that it never ran.</summary>
+    /// <summary>
+    /// Records which processes have been assigned each order. The leader may assign one to a process that just crashed and cannot tell that
+    /// it never ran.
+    /// </summary>
     public void NoteHolders(StoreView state)
     {
         if (state == _noted)
@@ -164,7 +169,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
         foreach (Claim order in state.ResourcesByKind(ClaimRecords.ClaimKind, "job/order/").Select(ClaimRecords.ReadClaim).OfType<Claim>())
         {
-            // A lease can get an order and end between two calls.
+            // Include lost leases, since a lease can be assigned an order and expire between two calls to this method.
             foreach (string leaseId in (order.Crashes?.LostLeaseIds ?? []).Append(order.LeaseId))
             {
                 if (ClaimRecords.FindLease(state, leaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
@@ -176,7 +181,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         }
     }
 
-    /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
+    /// <summary>Describes a condition that should hold once faults stop but doesn't yet, or returns null if there is none.</summary>
     public string? FindProblem(StoreView state)
     {
         Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
@@ -230,7 +235,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
     private static string GetJobId(Claim claim) => $"{ClaimIds.GetName(claim.Work)}:{claim.Key}";
 
-    // A fault can fill the memory of the cluster.
+    // ResourceExhausted is expected because a fault can use up the cluster's memory.
     private static bool IsUsual(Exception error) =>
         error is SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.ResourceExhausted } or OperationCanceledException;
 
@@ -251,7 +256,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             return $"this job does not know its last attempt: {unknown}";
         }
 
-        // Calls stay for an hour. Until then, the history counts each of them exactly once.
+        // Call jobs are retained for an hour, so during the first hour the history count must match exactly.
         var sums = new PeriodSums(byHour: true, ClaimLimits.MaxHistoryHours, loop.Now.ToUnixTimeMilliseconds());
         long start = sums.KnownSinceMs;
         (JobPeriod total, long knownSince) = sums.Add(state, ClaimRecords.FindWork(state, "job/call") ?? new() { Work = "job/call" });
@@ -292,7 +297,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
     private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;
 
-    // Work that waits for a thread cannot end.
+    // Work can't stop while it is waiting for a thread pool thread.
     private bool WasBusy(SimulatedHost host) => host.Load.IsPoolWaiting || loop.Now - host.Load.LastPoolWait <= StopTime;
 
     private void Require(bool holds, string problem)
@@ -394,7 +399,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
                 shop._lastOfGroup[job.Group] = job.Number;
             }
 
-            // The others complete at once, so they can be gone before their caller has a response.
+            // Every third order completes immediately, so it may be gone before the caller gets a response.
             if (job.Number % 3 > 0)
             {
                 await branch.WorkAsync(branch.OneIn(7) ? 30 : 2, cancellationToken);
@@ -509,7 +514,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
                 {
                     _shop.Require(IsUsual(e), $"a customer got {e}");
 
-                    // The outcome is unknown. So a later job of the group would have no defined order.
+                    // The call's outcome is unknown, so later jobs in this group would have no defined order. Switch to a new group.
                     _failures++;
                     _shop.FailedCalls += isInService && _shop.IsInService(branch.Host) ? 1 : 0;
                 }
@@ -544,7 +549,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             }
             catch (Exception e)
             {
-                // FindProblem checks whether the job has failed with good reason.
+                // FindProblem checks whether a job failure was justified.
                 bool isExpected =
                     e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException or JobFailedException;
                 _shop.Require(isExpected || (_shop.IsForgottenEarly(e) && _shop._completed.Contains(id)), $"a customer who waited got {e}");

@@ -5,11 +5,11 @@ using Swarm.Agent.Networking;
 namespace Swarm.Tests.Gossip;
 
 /// <summary>
-/// Runs several members in one thread, with simulated time and a network with faults. The same seed gives the same history.
+/// Runs gossip members on one thread with simulated time and an unreliable network. Runs are deterministic for a given seed.
 /// </summary>
 internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure = null)
 {
-    /// <summary>The address of a manager. It forwards connections to a random member.</summary>
+    /// <summary>The manager's address. Connections to it are forwarded to a random member.</summary>
     public static readonly IPEndPoint Manager = new(IPAddress.Parse("10.0.1.1"), GossipOptions.DefaultPort);
 
     private readonly Random _random = new(seed);
@@ -24,15 +24,15 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
     /// <summary>The percentage of packets that are lost, and of connections that fail.</summary>
     public int Loss { get; set; }
 
-    /// <summary>The percentage of messages with a wrong byte. Real members find such messages with their keys.</summary>
+    /// <summary>The percentage of messages that are corrupted. Real members would detect this using their encryption keys.</summary>
     public int Damage { get; set; }
 
-    /// <summary>The percentage of packets after which an old packet arrives again.</summary>
+    /// <summary>The percentage of packets that are followed by a replay of an earlier packet.</summary>
     public int Replay { get; set; }
 
     public TimeSpan MaxDelay { get; set; } = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>The side of each member in a partition. Members of different sides do not reach each other.</summary>
+    /// <summary>Each member's side of a network partition. Members on different sides can't reach each other.</summary>
     public Dictionary<int, int> Sides { get; } = [];
 
     /// <summary>Called for each packet before it is sent.</summary>
@@ -56,7 +56,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         return member;
     }
 
-    /// <summary>Writes an entry of a member.</summary>
+    /// <summary>Sets one of a member's entries.</summary>
     public void Put(SimulatedMember member, string network, string value, string key = "a")
     {
         member.Values[(network, key)] = value;
@@ -84,7 +84,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         Execute(member);
     }
 
-    /// <summary>Ends the process of a member. It informs nobody.</summary>
+    /// <summary>Kills a member without notifying the others.</summary>
     public void Kill(SimulatedMember member) => member.Machine = null;
 
     public void Leave(SimulatedMember member)
@@ -93,7 +93,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         Execute(member);
     }
 
-    /// <summary>Delivers a message that no member of the group has sent.</summary>
+    /// <summary>Delivers a message from outside the group.</summary>
     public void Inject(SimulatedMember member, byte[] message, bool isStream)
     {
         if (member.Machine is { } machine)
@@ -136,7 +136,10 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         }
     }
 
-    /// <summary>Gets what is wrong: each running member must reach all others and know their entries. Empty if all members agree.</summary>
+    /// <summary>
+    /// Checks that every running member can reach the others and has their entries. Returns the first discrepancy, or an empty string if
+    /// they have converged.
+    /// </summary>
     public string FindDifference()
     {
         foreach (SimulatedMember member in Running)
@@ -212,7 +215,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
                 {
                     machine.OnTimer(Now);
 
-                    // Otherwise the member would use a complete CPU.
+                    // A timer that is still due would make the member spin at 100% CPU.
                     Assert.False(machine.NextTimer <= Now, "a timer is due again at the same time");
                     Execute(member);
                 }

@@ -14,16 +14,16 @@ internal sealed class SimulatedMember(int number)
 
     public IPEndPoint Address { get; set; } = new(new IPAddress([10, 0, 0, (byte)number]), GossipOptions.DefaultPort);
 
-    /// <summary>The running machine. Null while the member is off.</summary>
+    /// <summary>The gossip state machine, or null while the member is down.</summary>
     public GossipMachine? Machine { get; set; }
 
-    /// <summary>The networks and entries that the program sets again after a restart.</summary>
+    /// <summary>The member's networks, which are reapplied with its entries after a restart.</summary>
     public SortedSet<string> Networks { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The values by network and key.</summary>
     public Dictionary<(string Network, string Key), string> Values { get; } = [];
 
-    /// <summary>The entries. Their keys contain the name, so that they are unique.</summary>
+    /// <summary>The member's entries. Keys include the member name to keep them unique.</summary>
     public IReadOnlyList<GossipEntry> Entries =>
         [.. Values.Select(v => new GossipEntry(v.Key.Network, "table", $"{Name}-{v.Key.Key}", Encoding.UTF8.GetBytes(v.Value)))];
 

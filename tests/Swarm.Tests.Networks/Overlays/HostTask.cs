@@ -36,7 +36,7 @@ internal sealed class HostTask : IDisposable
 
     public TaskServer Server { get; }
 
-    /// <summary>Whether the task belongs to the service.</summary>
+    /// <summary>Whether the task is one of the service's backends.</summary>
     public bool IsServing { get; set; } = true;
 
     public int Weight { get; set; } = 1;

@@ -6,14 +6,14 @@ using Swarm.Networking;
 
 namespace Swarm.Tests.Overlays;
 
-/// <summary>Resolves names like a program that uses /etc/resolv.conf.</summary>
+/// <summary>A minimal DNS client that stands in for a task's system resolver.</summary>
 internal static class NameClient
 {
     private static readonly IPAddress TaskServer = IPAddress.Parse("127.0.0.11");
 
     /// <summary>Resolves a name to IPv4 addresses.</summary>
-    /// <param name="from">The network namespace of the client.</param>
-    /// <param name="server">The address of the DNS server. Default: the server in the namespace of each task.</param>
+    /// <param name="from">The client's network namespace.</param>
+    /// <param name="server">The DNS server address. Defaults to the embedded server in the task's namespace.</param>
     public static async Task<IReadOnlyList<IPAddress>> ResolveAsync(NetworkNamespace from, string name, IPAddress? server = null)
     {
         using Socket socket = from.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
@@ -25,7 +25,7 @@ internal static class NameClient
         byte[] answer = new byte[512];
         int length = await socket.ReceiveAsync(answer, limit.Token);
 
-        // Each answer ends with the length 4 and the address.
+        // Each A record is 16 bytes long and ends with the 4-byte address.
         var addresses = new List<IPAddress>();
         for (int end = question.Length, i = 0; i < answer[7]; i++)
         {

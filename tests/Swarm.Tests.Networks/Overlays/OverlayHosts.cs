@@ -21,7 +21,7 @@ internal sealed class OverlayHosts : IAsyncDisposable
     public static readonly IPAddress VirtualAddress = IPAddress.Parse("10.0.1.2");
     public static readonly IPAddress VirtualAddressV6 = IPAddress.Parse("fd00:1::2");
 
-    /// <summary>The time after which a request without a response counts as lost. For requests that must fail, or that are repeated.</summary>
+    /// <summary>A short timeout for requests that are expected to fail or will be retried.</summary>
     public static readonly TimeSpan Lost = TimeSpan.FromSeconds(2);
 
     private static int s_made;
@@ -63,7 +63,7 @@ internal sealed class OverlayHosts : IAsyncDisposable
 
     public ushort TunnelPort { get; set; } = 4789;
 
-    /// <summary>Changes the desired state of a host, for example to publish a port in another way.</summary>
+    /// <summary>Customizes each host's desired state, for example to publish a port differently.</summary>
     public Func<OverlayNetwork, OverlayNetwork> Change { get; set; } = static n => n;
 
     public async ValueTask DisposeAsync()
@@ -98,7 +98,7 @@ internal sealed class OverlayHosts : IAsyncDisposable
             TunnelPort = TunnelPort,
         };
 
-    /// <summary>Gets the name of the namespace of the network on a host.</summary>
+    /// <summary>Gets the name of the overlay's network namespace on a host.</summary>
     public string SandboxOf(Host host) => $"{Desired(host).Owner}:back.{Desired(host).Networks[0].Id}";
 
     /// <summary>Applies the desired state to all hosts.</summary>
@@ -111,18 +111,18 @@ internal sealed class OverlayHosts : IAsyncDisposable
         }
     }
 
-    /// <summary>Connects or disconnects the cable of a host.</summary>
+    /// <summary>Brings a host's link to the switch up or down.</summary>
     public void SetCable(int host, bool isUp)
     {
         using LinkClient cables = _switch.Run(static () => new LinkClient());
         cables.Apply(b => b.SetLink(cables.FindLink($"host{host}")!.Index, new LinkSettings { IsUp = isUp }));
     }
 
-    /// <summary>Removes tasks whose drain time is over.</summary>
+    /// <summary>Removes tasks whose drain period has elapsed.</summary>
     public void RemoveDrained() => Hosts.ForEach(static h => Assert.Empty(h.Networking.Repair().Failures));
 
-    /// <summary>Sends a request from a namespace, with a new connection.</summary>
-    /// <returns>The name of the task that responded, and the address of the client as the task saw it.</returns>
+    /// <summary>Sends a request from a namespace over a new connection.</summary>
+    /// <returns>The name of the responding task and the client address it saw.</returns>
     public static async Task<(string Task, string Client)> AskAsync(
         NetworkNamespace from,
         IPAddress address,
@@ -160,8 +160,8 @@ internal sealed class OverlayHosts : IAsyncDisposable
         bool isUdp = false
     )
     {
-        // If a port is used again within a short time, its packets belong to the old connection and go to the same task. All sockets stay
-        // open, so that each has a different port.
+        // A quickly reused source port would match the previous flow and reach the same task. Keep UDP sockets open so that each gets a
+        // different port.
         var flows = new List<Socket>();
         var counts = new SortedDictionary<string, int>(StringComparer.Ordinal);
         try

@@ -15,8 +15,8 @@ internal sealed class PacketRecorder(IPAddress one, IPAddress other) : IDisposab
     // <linux/if_ether.h>: ETH_P_ALL in network byte order.
     private readonly Socket _socket = new(AddressFamily.Packet, SocketType.Raw, (ProtocolType)IPAddress.HostToNetworkOrder((short)3));
 
-    /// <summary>Gets the packets since the last call.</summary>
-    /// <returns>The protocol of each packet. <see cref="Fragment"/> for a fragment.</returns>
+    /// <summary>Reads the packets captured since the last call.</summary>
+    /// <returns>Each packet's IP protocol number, or <see cref="Fragment"/> for a fragment.</returns>
     public List<int> Read()
     {
         var protocols = new List<int>();
@@ -26,7 +26,7 @@ internal sealed class PacketRecorder(IPAddress one, IPAddress other) : IDisposab
             ReadOnlySpan<byte> packet = frame.AsSpan(0, _socket.Receive(frame))[Ethernet..];
             bool isV6 = packet[0] >> 4 == 6;
 
-            // The socket also receives the packets inside the tunnel, where they enter and leave it. These packets are ignored.
+            // Ignore inner packets, which the socket also sees as they enter and leave the tunnel.
             var destination = new IPAddress(isV6 ? packet[24..40] : packet[16..20]);
             if (destination.Equals(one) || destination.Equals(other))
             {

@@ -6,7 +6,7 @@ using System.Text;
 
 namespace Swarm.Tests.Overlays;
 
-/// <summary>A client with its own thread. Each of its requests must get a response.</summary>
+/// <summary>A client that runs on a dedicated thread and expects a response to every request.</summary>
 internal sealed class RequestClient
 {
     private readonly byte[] _answer = new byte[200];
@@ -20,12 +20,12 @@ internal sealed class RequestClient
         End = Task.Factory.StartNew(() => work(this), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    /// <summary>Completes when the client stops. Fails if a request failed.</summary>
+    /// <summary>Completes when the client stops, or faults if a request fails.</summary>
     public Task End { get; }
 
     public long Answered => Volatile.Read(ref _answered);
 
-    /// <summary>Sends one request. Uses a new connection if <paramref name="connectTo"/> is set.</summary>
+    /// <summary>Sends one request, connecting first if <paramref name="connectTo"/> is specified.</summary>
     public void Ask(Socket socket, IPEndPoint? connectTo = null)
     {
         Volatile.Write(ref _isAsking, true);
@@ -45,8 +45,10 @@ internal sealed class RequestClient
         Volatile.Write(ref _isAsking, false);
     }
 
-    /// <summary>Fails if the client failed, or if a request takes too long. Call it repeatedly, from one thread.</summary>
-    /// <remarks>This method reads the clock, not the client, because reading the clock needs a system call in some kernels.</remarks>
+    /// <summary>Throws if the client has failed or a request has timed out. Poll this from a single thread.</summary>
+    /// <remarks>
+    /// Timing is done here rather than on the client thread because reading the clock requires a system call on some kernels.
+    /// </remarks>
     public Task CheckAsync()
     {
         long answers = Answered;

@@ -6,7 +6,7 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Tests.Overlays;
 
-/// <summary>The network of a second owner on the same host, with the same name, number and addresses as the first network.</summary>
+/// <summary>A second owner's network on the same host, with the same name, VXLAN ID and addresses as the first.</summary>
 internal sealed class SecondOwner(NetworkNamespace host) : IDisposable
 {
     private const string Owner = "another";

@@ -7,8 +7,8 @@ using Swarm.Networking;
 namespace Swarm.Tests.Overlays;
 
 /// <summary>
-/// A server in a separate network namespace. It responds to each line over TCP and to each UDP packet with its name and the client's
-/// address. It listens on all addresses of the namespace.
+/// A server that listens on all addresses in a network namespace and answers each TCP line or UDP datagram with its name and the client's
+/// address.
 /// </summary>
 internal sealed class TaskServer : IDisposable
 {
@@ -38,10 +38,10 @@ internal sealed class TaskServer : IDisposable
 
     public string Name { get; }
 
-    /// <summary>The number of responses.</summary>
+    /// <summary>The number of responses sent.</summary>
     public int Answered => Volatile.Read(ref _answered);
 
-    /// <summary>Whether there are no open connections, not even connections that wait to be accepted.</summary>
+    /// <summary>Whether there are no open or pending connections.</summary>
     public bool IsIdle => !_tcp.Poll(0, SelectMode.SelectRead) && Volatile.Read(ref _connections) == 0;
 
     public void Dispose()
@@ -57,8 +57,7 @@ internal sealed class TaskServer : IDisposable
         return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
     }
 
-    // Uses a thread with blocking calls for each connection. In kernels with slow system calls, this is three times as fast as asynchronous
-    // calls.
+    // Use blocking I/O with a thread per connection, which is three times faster than async I/O on kernels with slow system calls.
     private void StartServing()
     {
         Interlocked.Increment(ref _waiting);

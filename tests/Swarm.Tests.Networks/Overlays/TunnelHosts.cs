@@ -10,9 +10,7 @@ using Swarm.Networking.Links;
 
 namespace Swarm.Tests.Overlays;
 
-/// <summary>
-/// Creates two hosts as network namespaces, with a cable and a VXLAN network between them. The network is not encrypted at first.
-/// </summary>
+/// <summary>Creates two hosts as network namespaces, connected by a veth pair and an initially unencrypted VXLAN network.</summary>
 internal sealed class TunnelHosts : IDisposable
 {
     public const uint Network = 4097;
@@ -62,7 +60,7 @@ internal sealed class TunnelHosts : IDisposable
 
     public IpsecClient[] Ipsec { get; }
 
-    /// <summary>The MTU of the encrypted network, for a cable with an MTU of 1500 bytes.</summary>
+    /// <summary>The encrypted network's MTU, assuming an underlay MTU of 1500 bytes.</summary>
     public int Mtu => (_isV6 ? 1430 : 1450) - VxlanEncryption.Overhead;
 
     public NetworkNamespace Namespace(int host) => _hosts[host];
@@ -75,7 +73,7 @@ internal sealed class TunnelHosts : IDisposable
 
     public void Encrypt(int host, params VxlanKey[] keys) => Encryption(host, keys).Apply(Ipsec[host]);
 
-    /// <summary>Adds the rule that drops incoming packets without encryption.</summary>
+    /// <summary>Adds the firewall rule that drops unencrypted inbound packets.</summary>
     public void Filter(int host) =>
         new IptablesClient(_hosts[host], "TEST-", IptablesBackend.Legacy, _isV6).Apply([
             Encryption(host).CreateFirewallChain("TEST-", [Network + 1, Network]),
@@ -102,7 +100,7 @@ internal sealed class TunnelHosts : IDisposable
                 return ping.Send(Inner(1 - host), 20_000).Status;
             });
 
-    /// <summary>Starts to record the packets on the cable.</summary>
+    /// <summary>Starts capturing packets on the link between the hosts.</summary>
     public PacketRecorder Listen() => _hosts[1].Run(() => new PacketRecorder(Host(0), Host(1)));
 
     public void Dispose()

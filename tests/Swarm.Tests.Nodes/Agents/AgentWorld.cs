@@ -8,7 +8,7 @@ using Swarm.Testing;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>An agent on a simulated machine. The disk and the running work survive a crash of the agent.</summary>
+/// <summary>An agent on a simulated machine. Stored state and running tasks survive an agent crash.</summary>
 internal sealed class AgentWorld
 {
     private readonly IReadOnlyList<FakeManager> _managers;
@@ -44,7 +44,7 @@ internal sealed class AgentWorld
 
     internal ILogger? Logger { get; set; }
 
-    /// <summary>Starts an agent, or starts it again after a crash.</summary>
+    /// <summary>Starts the agent, or restarts it after a crash.</summary>
     internal AgentWorld Start()
     {
         Host = Loop.AddHost($"host-{_hosts++}");
@@ -56,7 +56,7 @@ internal sealed class AgentWorld
         return this;
     }
 
-    /// <summary>Ends the agent's process without a shutdown.</summary>
+    /// <summary>Kills the agent's process without a graceful shutdown.</summary>
     internal void Crash() => Host.Crash();
 
     internal void Stop(bool drain)
@@ -69,7 +69,7 @@ internal sealed class AgentWorld
     internal void Until(Func<bool> condition, string what, TimeSpan? limit = null) =>
         Assert.True(Loop.RunUntil(condition, limit ?? TimeSpan.FromMinutes(1)), $"timed out while waiting for {what} (seed {Loop.Seed})");
 
-    /// <summary>Waits until a manager has received a state of a task in its latest session.</summary>
+    /// <summary>Waits until a task is reported in the specified state in a manager's latest session.</summary>
     internal void UntilReported(string taskId, TaskState state) =>
         Until(() => _managers.Any(m => m.Sessions.LastOrDefault()?.Last(taskId)?.State == state), $"task {taskId} to be reported {state}");
 

@@ -4,7 +4,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>Connects to fake managers by their addresses.</summary>
+/// <summary>Connects to fake managers by address.</summary>
 internal sealed class FakeConnector(params FakeManager[] managers) : IRpcConnector
 {
     /// <summary>The number of open connections.</summary>

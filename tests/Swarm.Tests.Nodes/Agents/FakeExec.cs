@@ -6,7 +6,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>A program in a fake task. The test writes its output and ends it.</summary>
+/// <summary>A fake exec process whose output and exit are controlled by the test.</summary>
 internal sealed class FakeExec(ExecStart start) : ITaskExec
 {
     private readonly Queue<ExecChunk> _chunks = new();
@@ -19,15 +19,15 @@ internal sealed class FakeExec(ExecStart start) : ITaskExec
 
     internal CancellationToken ReadToken { get; private set; }
 
-    /// <summary>The input and the other requests of the client, in order.</summary>
+    /// <summary>The input, resize and end-of-input events received from the client, in order.</summary>
     internal List<string> Inputs { get; } = [];
 
-    /// <summary>False if the program does not read its input.</summary>
+    /// <summary>Whether the process reads its input. If false, writes block.</summary>
     internal bool Reads { get; set; } = true;
 
     internal bool IsDisposed { get; private set; }
 
-    /// <summary>The error of the next read. Null for none.</summary>
+    /// <summary>The exception to throw when output is read, if any.</summary>
     internal Exception? Failure { get; set; }
 
     public async Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)

@@ -4,15 +4,15 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>The call with which a node connects a program, as a fake manager sees it.</summary>
+/// <summary>The fake manager's side of the stream that a node opens for an exec session.</summary>
 internal sealed class FakeExecCall : IClientStreamWriter<TaskFrame>
 {
     public WriteOptions? WriteOptions { get; set; }
 
-    /// <summary>The requests of the client. The test writes them.</summary>
+    /// <summary>The client's requests, supplied by the test.</summary>
     internal FakeStream<TaskFrame> Requests { get; } = new();
 
-    /// <summary>The messages of the node, in order.</summary>
+    /// <summary>The messages sent by the node, in order.</summary>
     internal List<TaskFrame> Messages { get; } = [];
 
     /// <summary>The output that the client received.</summary>
@@ -22,7 +22,7 @@ internal sealed class FakeExecCall : IClientStreamWriter<TaskFrame>
 
     internal TaskStreamResult? Result => Messages.Find(static m => m.Result is not null)?.Result;
 
-    /// <summary>True if the manager has lost the client. Then writes of the node fail.</summary>
+    /// <summary>Whether the client has disconnected from the manager, causing the node's writes to fail.</summary>
     internal bool IsLost { get; set; }
 
     public Task WriteAsync(TaskFrame message)

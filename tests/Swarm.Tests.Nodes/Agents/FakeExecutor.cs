@@ -8,7 +8,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>An executor that keeps its work in a dictionary. Tests can read and change the dictionary.</summary>
+/// <summary>A fake executor that keeps task state in a dictionary for tests to inspect and modify.</summary>
 internal sealed class FakeExecutor(string name = "fake") : IExecutor
 {
     public string RuntimeName => name;
@@ -16,7 +16,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
     public INodeImages? Images { get; set; }
 
     /// <summary>
-    /// The work of all tasks. To simulate work that survives a crash of the agent, pass it to the executor of the next agent.
+    /// The fake workloads, keyed by task ID. Pass this to the next agent's executor to simulate tasks that survive an agent crash.
     /// </summary>
     internal SortedDictionary<string, FakeWork> World { get; init; } = new(StringComparer.Ordinal);
 
@@ -31,37 +31,37 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
             Resources = new Resources { NanoCpus = 4_000_000_000, MemoryBytes = 1 << 30 },
         };
 
-    /// <summary>The exceptions that the next calls throw. The key is NAME TASK.</summary>
+    /// <summary>Exceptions for upcoming calls to throw, keyed by "NAME TASK".</summary>
     internal Dictionary<string, Queue<Exception>> Failures { get; } = [];
 
-    /// <summary>The exception of each call that reads the container of a task. Null if these calls succeed.</summary>
+    /// <summary>The exception that every container status query throws, or null if queries succeed.</summary>
     internal Exception? StatusFailure { get; set; }
 
-    /// <summary>The last state of each task when its controller was created.</summary>
+    /// <summary>The state each task was in when its controller was last created.</summary>
     internal Dictionary<string, TaskState> States { get; } = [];
 
-    /// <summary>The name of the node from the last configuration.</summary>
+    /// <summary>The host name most recently passed to <c>ConfigureAsync</c>.</summary>
     internal string Hostname { get; private set; } = "";
 
-    /// <summary>Called during each description of the node.</summary>
+    /// <summary>Invoked by <c>DescribeAsync</c>.</summary>
     internal Action Describing { get; set; } = static () => { };
 
-    /// <summary>Each description of the node waits for this task.</summary>
+    /// <summary>A task that <c>DescribeAsync</c> waits for.</summary>
     internal Task DescriptionReady { get; set; } = Task.CompletedTask;
 
-    /// <summary>Each configuration waits for this task, and ignores its cancellation.</summary>
+    /// <summary>A task that <c>ConfigureAsync</c> waits for, ignoring cancellation.</summary>
     internal Task ConfigurationReady { get; set; } = Task.CompletedTask;
 
-    /// <summary>The removal of unknown tasks ends after this task, and ignores its cancellation.</summary>
+    /// <summary>A task that <c>ReconcileAsync</c> waits for, ignoring cancellation.</summary>
     internal Task ReconciliationReady { get; set; } = Task.CompletedTask;
 
-    /// <summary>Called during each removal of unknown tasks.</summary>
+    /// <summary>Invoked by <c>ReconcileAsync</c>.</summary>
     internal Action Reconciling { get; set; } = static () => { };
 
-    /// <summary>Called during each start.</summary>
+    /// <summary>Invoked whenever a task starts.</summary>
     internal Action Starting { get; set; } = static () => { };
 
-    /// <summary>True if a shutdown blocks until it is cancelled.</summary>
+    /// <summary>Whether shutdown blocks until it is canceled.</summary>
     internal bool IsStubborn { get; set; }
 
     public async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)

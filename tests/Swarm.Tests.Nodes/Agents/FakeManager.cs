@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>A dispatcher and log broker that a test controls. Receives the calls of an agent without a network.</summary>
+/// <summary>A test-controlled dispatcher and log broker that handles an agent's calls directly, without a network.</summary>
 internal sealed class FakeManager(string address) : CallInvoker
 {
     private int _ids;
@@ -26,19 +26,19 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>The first message of a session.</summary>
     internal SessionMessage Greeting { get; set; } = new() { Node = new Node { Id = "node-1" } };
 
-    /// <summary>Returns the first message of a new stream of assignments. Null if there is none yet.</summary>
+    /// <summary>Supplies the first message for a new assignment stream, or null to send nothing yet.</summary>
     internal Func<AssignmentsMessage?> Assigned { get; set; } = static () => null;
 
-    /// <summary>Returns the error for a status report. Null accepts the report.</summary>
+    /// <summary>Returns the error to reject a status report with, or null to accept it.</summary>
     internal Func<UpdateTaskStatusRequest, Status?> ReportFailure { get; set; } = static _ => null;
 
-    /// <summary>The features that the manager reports. Null for a manager that does not support this request.</summary>
+    /// <summary>The features to advertise, or null to simulate a manager without the capabilities RPC.</summary>
     internal string[]? Features { get; set; }
 
-    /// <summary>While set, delays the response to the request for features.</summary>
+    /// <summary>If set, capabilities responses are held until this completes.</summary>
     internal TaskCompletionSource? FeaturesGate { get; set; }
 
-    /// <summary>The error for shutdown announcements. Null accepts them.</summary>
+    /// <summary>The error to reject shutdown announcements with, or null to accept them.</summary>
     internal Status? AnnouncementFailure { get; set; }
 
     /// <summary>The shutdown announcement that the manager received.</summary>
@@ -60,39 +60,41 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>The subscriptions whose stream was completed.</summary>
     internal HashSet<string> Completed { get; } = [];
 
-    /// <summary>The stream of requests of clients. Null until the node opens it, or if <see cref="HasRequests"/> is false.</summary>
+    /// <summary>
+    /// The stream that relays client requests to the node, or null if it isn't open yet or <see cref="HasRequests"/> is false.
+    /// </summary>
     internal FakeStream<Api.Ext.NodeRequest>? Requests { get; private set; }
 
-    /// <summary>True if the manager supports requests of clients.</summary>
+    /// <summary>Whether the manager supports relaying client requests to nodes.</summary>
     internal bool HasRequests { get; set; }
 
-    /// <summary>The stream on which the node listens for clients. Null until the node opens it.</summary>
+    /// <summary>The stream on which the node listens for clients, or null if it isn't open yet.</summary>
     internal FakeStream<Api.Ext.TaskDial>? Dials { get; private set; }
 
-    /// <summary>The programs that the node connected, in order.</summary>
+    /// <summary>The exec streams opened by the node, in order.</summary>
     internal List<FakeExecCall> Execs { get; } = [];
 
     internal FakeStream<Api.Ext.NodeImagesRequest> ImageRequests { get; } = new();
 
-    /// <summary>The reports about the use of tasks, in order.</summary>
+    /// <summary>The task resource usage reports received, in order.</summary>
     internal List<Api.Ext.ReportUsageRequest> UsageReports { get; } = [];
 
-    /// <summary>The reports about the load of services, in order.</summary>
+    /// <summary>The service load reports received, in order.</summary>
     internal List<Api.Ext.ReportLoadRequest> LoadReports { get; } = [];
 
-    /// <summary>The response to each report about the load.</summary>
+    /// <summary>The response to every load report.</summary>
     internal Task<Api.Ext.ReportLoadResponse> LoadResponse { get; set; } = Task.FromResult(new Api.Ext.ReportLoadResponse());
 
-    /// <summary>The message that opened the latest stream of requests.</summary>
+    /// <summary>The message that opened the latest request stream.</summary>
     internal Api.Ext.FollowNodeRequestsRequest? Followed { get; private set; }
 
-    /// <summary>While set, delays log messages.</summary>
+    /// <summary>If set, log messages are held until this completes.</summary>
     internal TaskCompletionSource? LogGate { get; set; }
 
     /// <summary>Sets the assignments that each new stream starts with.</summary>
     internal void Assign(params AssignmentChange[] changes) => Assigned = () => Samples.Complete("1", changes);
 
-    /// <summary>Sends a message in the latest stream of assignments.</summary>
+    /// <summary>Sends a message on the latest assignment stream.</summary>
     internal void Send(AssignmentsMessage message) => Session.Assignments[^1].Send(message);
 
     internal void Crash()
@@ -108,7 +110,7 @@ internal sealed class FakeManager(string address) : CallInvoker
         TRequest request
     )
     {
-        // Listening is independent of the session, whose calls the tests compare.
+        // Tests assert on the session's calls, and the listen call isn't part of the session.
         if (request is not Api.Ext.TaskListenRequest)
         {
             Calls.Add(method.Name);

@@ -7,26 +7,26 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>The networks of a node that only record their calls.</summary>
-/// <param name="calls">Receives all calls, in the form NAME DETAIL. Use the list of an executor to see the order of all calls.</param>
+/// <summary>Fake node networking that only records calls.</summary>
+/// <param name="calls">Receives each call as "NAME DETAIL". Pass an executor's list to capture the order of calls across both.</param>
 internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
 {
-    /// <summary>The exceptions that the next calls throw. The key is NAME DETAIL.</summary>
+    /// <summary>Exceptions for upcoming calls to throw, keyed by "NAME DETAIL".</summary>
     internal Dictionary<string, Queue<Exception>> Failures { get; } = [];
 
-    /// <summary>Descriptions, changes and the removal of old connections wait for this task, and ignore their cancellation.</summary>
+    /// <summary>A task that describe, configuration and reconcile calls wait for, ignoring cancellation.</summary>
     internal Task Ready { get; set; } = Task.CompletedTask;
 
-    /// <summary>Returns a task that completes when a drain ends.</summary>
+    /// <summary>Supplies the task that <c>DrainAsync</c> returns.</summary>
     internal Func<string, CancellationToken, Task> Draining { get; set; } = static (_, _) => Task.CompletedTask;
 
-    /// <summary>Returns a task that completes when a release ends.</summary>
+    /// <summary>Supplies the task that <c>ReleaseAsync</c> returns.</summary>
     internal Func<CancellationToken, Task> Releasing { get; set; } = static _ => Task.CompletedTask;
 
-    /// <summary>Sends the description to the managers.</summary>
+    /// <summary>Prompts the agent to send the node description to the managers.</summary>
     internal Action DescriptionChanged { get; private set; } = static () => { };
 
-    /// <summary>Completes when the token is cancelled.</summary>
+    /// <summary>Waits until the token is canceled.</summary>
     internal static async Task UntilCancelledAsync(CancellationToken cancellationToken)
     {
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,7 +34,7 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
         await end.Task;
     }
 
-    /// <summary>Creates a task with an address in a network.</summary>
+    /// <summary>Creates a task with a network attachment.</summary>
     internal static ClusterTask CreateTask(string id, TaskState desired = TaskState.Running)
     {
         ClusterTask task = Samples.Task(id, desired);

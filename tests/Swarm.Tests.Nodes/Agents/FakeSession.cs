@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>One session as a fake manager sees it.</summary>
+/// <summary>The fake manager's side of a session.</summary>
 internal sealed class FakeSession(SessionRequest request, string id)
 {
     internal SessionRequest Request => request;

@@ -4,7 +4,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>The work of one task in a fake executor. It survives a crash of the agent, like a separate process.</summary>
+/// <summary>A task's workload in a fake executor. Like a separate process, it survives an agent crash.</summary>
 internal sealed class FakeWork
 {
     internal int Starts { get; set; }
@@ -25,13 +25,13 @@ internal sealed class FakeWork
 
     internal List<TaskLogLine> Lines { get; } = [];
 
-    /// <summary>The programs that were started in the task, in order.</summary>
+    /// <summary>The exec processes started in the task, in order.</summary>
     internal List<FakeExec> Execs { get; } = [];
 
-    /// <summary>The error of the next program. Null starts it.</summary>
+    /// <summary>The exception to throw when starting an exec process, if any.</summary>
     internal Exception? ExecFailure { get; set; }
 
-    /// <summary>Measures the task. Returns null by default.</summary>
+    /// <summary>Supplies the task's resource usage. Returns null by default.</summary>
     internal Func<TaskMeasurement?> Measure { get; set; } = static () => null;
 
     internal event EventHandler? Changed;

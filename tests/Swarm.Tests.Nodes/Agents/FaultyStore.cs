@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>A store whose writes fail from a given write on, like a full disk.</summary>
+/// <summary>A store that simulates a full disk by failing all writes after a chosen point.</summary>
 internal sealed class FaultyStore(ITaskStateStore inner) : ITaskStateStore
 {
     private int _left = int.MaxValue;

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>Keeps the names and texts of all events of an agent.</summary>
+/// <summary>Records the event name and message of everything an agent logs.</summary>
 internal sealed class RecordedLog : ILogger
 {
     internal List<string?> Events { get; } = [];

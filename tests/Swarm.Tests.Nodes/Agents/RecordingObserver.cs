@@ -7,7 +7,7 @@ using Swarm.Core;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>Records all events of an agent.</summary>
+/// <summary>Records an agent's events.</summary>
 internal sealed class RecordingObserver : IAgentObserver
 {
     internal List<string> Events { get; } = [];

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>Sample objects for many tests.</summary>
+/// <summary>Sample objects shared across tests.</summary>
 internal static class Samples
 {
     internal static readonly DateTimeOffset Start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);

@@ -4,8 +4,8 @@ using Swarm.Rpc;
 
 namespace Swarm.Tests.Agents;
 
-/// <summary>Adds a storage plugin that never responds, also after the cancellation of a call.</summary>
-/// <param name="others">The other plugins of the node.</param>
+/// <summary>Adds a storage plugin whose calls never complete, even when canceled.</summary>
+/// <param name="others">The node's other plugins.</param>
 internal sealed class SilentVolumePlugin(IVolumePlugins others) : CallInvoker, IVolumePlugins
 {
     private const string PluginName = "silent";

@@ -11,10 +11,10 @@ using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Tests;
 
-/// <summary>Creates clusters with objects of all kinds, from a seed.</summary>
+/// <summary>Generates cluster state with every kind of object from a seed.</summary>
 internal static class RandomStore
 {
-    /// <summary>Texts that a backup must not contain.</summary>
+    /// <summary>Strings that must not appear in a backup.</summary>
     public static readonly string[] Secrets =
     [
         "authority-key",
@@ -26,7 +26,7 @@ internal static class RandomStore
         "node-certificate",
     ];
 
-    /// <summary>Creates a cluster with its own identity.</summary>
+    /// <summary>Creates a cluster whose root certificate and settings are derived from its ID.</summary>
     public static Cluster Cluster(string id, string label = "") =>
         new()
         {
@@ -59,7 +59,7 @@ internal static class RandomStore
             NetworkBootstrapKeys = { new EncryptionKey { Key = ByteString.CopyFromUtf8("network-key") } },
         };
 
-    /// <summary>Creates objects of all kinds. Each object comes after the objects that it refers to.</summary>
+    /// <summary>Creates objects of every kind, in dependency order.</summary>
     public static IReadOnlyList<IStoreObject> Objects(ulong seed)
     {
         var random = new SeededRandom(seed);
@@ -154,7 +154,7 @@ internal static class RandomStore
         return all;
     }
 
-    /// <summary>Writes a cluster, a node with a task, and the objects.</summary>
+    /// <summary>Writes a cluster, a node and the given objects, plus one task per service.</summary>
     public static void Fill(IStoreTransaction tx, Cluster cluster, IEnumerable<IStoreObject> objects)
     {
         tx.Create(cluster);
@@ -184,7 +184,7 @@ internal static class RandomStore
         }
     }
 
-    /// <summary>Returns all objects that a restore creates, without the data that depends on their log.</summary>
+    /// <summary>Returns the objects that a restore creates, stripped of versions and other log-dependent metadata.</summary>
     public static IReadOnlyList<IMessage> Content(IStoreReader state) =>
         [
             .. Enumerable

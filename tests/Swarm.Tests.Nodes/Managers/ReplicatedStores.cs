@@ -17,7 +17,7 @@ using Swarm.Testing;
 
 namespace Swarm.Tests;
 
-/// <summary>Stores with a replicated log, on simulated hosts.</summary>
+/// <summary>A group of Raft-replicated stores on simulated hosts.</summary>
 internal sealed class ReplicatedStores
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);
@@ -76,7 +76,7 @@ internal sealed class ReplicatedStores
             }.ToByteArray()
         );
 
-    /// <summary>Starts a member on its own host. If <c>node</c> is set, the member belongs to that node.</summary>
+    /// <summary>Starts a member on a new host. Its node number is <c>node</c> if specified, and its Raft ID otherwise.</summary>
     public Member Start(ulong id, IEnumerable<ConfChange> known, ulong? node = null) =>
         Members[id] = new Member(
             this,
@@ -109,12 +109,11 @@ internal sealed class ReplicatedStores
                     }
                 )));
 
-    /// <summary>Returns the credentials of a manager, for calls to other managers.</summary>
+    /// <summary>Returns a manager's credentials for calling other managers.</summary>
     public RpcTrust TrustOf(ulong id) => RpcTrust.Mutual(new NodeCredentialsSource(Issue(id)));
 
     /// <summary>
-    /// Creates a certificate for a manager. Certificates are valid for at least one hour. For a shorter remaining time, the certificate was
-    /// created earlier.
+    /// Issues a manager certificate. The minimum lifetime is one hour, so the certificate is backdated if it must expire sooner.
     /// </summary>
     public NodeCredentials Issue(ulong id, TimeSpan? left = null)
     {
@@ -143,7 +142,7 @@ internal sealed class ReplicatedStores
         return _rpc.AddHost(name, mailbox).CreateConnector(TrustOf(99)).Connect($"host{to}:4242", SwarmRoleNames.Manager).Invoker;
     }
 
-    /// <summary>Creates a connector for a node, which runs on its own host.</summary>
+    /// <summary>Creates a connector for a node on a separate host.</summary>
     public IRpcConnector Connector(string host, ulong node, Mailbox mailbox) => _rpc.AddHost(host, mailbox).CreateConnector(TrustOf(node));
 
     /// <summary>Crashes the host of a node that is not a manager.</summary>
@@ -153,7 +152,7 @@ internal sealed class ReplicatedStores
         _rpc.Crash(host.Name);
     }
 
-    /// <summary>Creates the nodes node1 to node{count}, with the desired role manager.</summary>
+    /// <summary>Creates node1 through node{count} with the manager role.</summary>
     public void AddNodes(Member leader, int count = 3)
     {
         Task done = leader.Work.RunAsync(() => leader.Writer.SubmitAsync("nodes", tx =>

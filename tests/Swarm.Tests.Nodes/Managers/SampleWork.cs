@@ -12,13 +12,13 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Tests;
 
-/// <summary>Work of all kinds. Its host exists only as a long lease, so nothing ends by itself.</summary>
+/// <summary>Sample work of every kind. Its host is just a long-lived lease, so nothing ever completes on its own.</summary>
 internal static class SampleWork
 {
     public const string Data = "private";
 
-    /// <summary>Stores the work in a cluster with one node.</summary>
-    /// <returns>A client for which the job "report" has a schedule.</returns>
+    /// <summary>Adds the sample work to a single-node cluster.</summary>
+    /// <returns>A client that returns a fixed schedule status for the "report" job.</returns>
     public static async Task<SwarmClient> AddAsync(Testing.TestCluster cluster)
     {
         string node = cluster.State.All<Node>().Single().Id;
@@ -101,7 +101,7 @@ internal static class SampleWork
         }
     }
 
-    // The status of the real schedule would depend on the time of the test.
+    // Stubs the schedule status, which would otherwise depend on when the test runs.
     private sealed class FixedSchedule : Interceptor
     {
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

@@ -8,20 +8,20 @@ using Swarm.Store;
 namespace Swarm.Tests;
 
 /// <summary>
-/// Reports what healthy agents would report: tasks get ready, run and stop on request. Finds these tasks in the change feed, so the costs
-/// do not depend on the number of other tasks.
+/// Simulates healthy agents by reporting that tasks have reached their desired state. It follows the change feed, so its cost is
+/// independent of the total task count.
 /// </summary>
 internal sealed class SimulatedAgents : IDisposable
 {
-    // A dispatcher also combines the reports of many tasks.
+    // Batch status reports, as the real dispatcher does.
     private const int ReportsPerCommand = 200;
 
     private readonly FeedReader _changes;
     private readonly Action<Action<IStoreTransaction>> _run;
 
-    /// <summary>Creates the agents. There must be no tasks yet.</summary>
-    /// <param name="feed">The changes of the leader.</param>
-    /// <param name="run">Runs a command on the leader, and then the controllers until they are idle.</param>
+    /// <summary>Creates the agents. Call this before any tasks exist.</summary>
+    /// <param name="feed">The leader's change feed.</param>
+    /// <param name="run">Runs a command on the leader, then runs the controllers until they are idle.</param>
     public SimulatedAgents(ChangeFeed feed, Action<Action<IStoreTransaction>> run)
     {
         _run = run;
@@ -81,7 +81,7 @@ internal sealed class SimulatedAgents : IDisposable
         {
             foreach (StoreChange change in item.Changes)
             {
-                // A later change of the same task replaces the earlier report.
+                // A later change to the same task supersedes the earlier report.
                 if (change.New is ClusterTask task && NextState(task) is { } state)
                 {
                     reports[task.Id] = state;

@@ -10,7 +10,8 @@ using System.Text;
 namespace Swarm.Tests.Engines;
 
 /// <summary>
-/// A fake engine whose responses are defined by the test. Supports unix sockets and TCP with TLS. Each connection has one request.
+/// A fake Docker Engine with test-defined responses. It listens on a Unix socket or TCP, optionally with TLS, and serves one request per
+/// connection.
 /// </summary>
 internal sealed class FakeEngine : IAsyncDisposable
 {
@@ -30,7 +31,7 @@ internal sealed class FakeEngine : IAsyncDisposable
         _answer = answer;
         _tls = tls;
 
-        // On Windows, an engine has no Unix socket.
+        // Docker Engine doesn't use a Unix socket on Windows.
         _isTcp = isTcp || tls is not null || OperatingSystem.IsWindows();
         _host = isTcp || tls is not null ? "localhost" : "127.0.0.1";
         _port = _isTcp ? TestPorts.Take() : 0;
@@ -39,12 +40,12 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     public Uri Endpoint => new(_isTcp ? $"tcp://{_host}:{_port}" : "unix://" + SocketPath);
 
-    /// <summary>Gets the reason in the error of a client, while this engine is closed.</summary>
+    /// <summary>Gets the failure reason that a client reports while this engine is closed.</summary>
     public string ClosedReason => _isTcp ? "no program listens on this port" : "the socket does not exist";
 
     public ConcurrentQueue<FakeCall> Calls { get; } = new();
 
-    /// <summary>The API version of the engine. Set it before the first call.</summary>
+    /// <summary>The API version that the engine reports.</summary>
     public string ApiVersion { get; init; } = "1.41";
 
     public string OldestApiVersion { get; set; } = "1.12";
@@ -123,7 +124,7 @@ internal sealed class FakeEngine : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or AuthenticationException)
         {
-            // The client disconnected, or the test has ended.
+            // The client disconnected or the test finished.
         }
     }
 }
@@ -160,12 +161,12 @@ internal sealed class FakeCall
 
     public string Query { get; }
 
-    /// <summary>The headers. The value of a header that occurs several times has one line for each.</summary>
+    /// <summary>The request headers. Values of a repeated header are joined with newlines.</summary>
     public IReadOnlyDictionary<string, string> Headers { get; }
 
     public string Body { get; private set; } = "";
 
-    /// <summary>Cancelled when the test ends.</summary>
+    /// <summary>Canceled when the engine is disposed.</summary>
     public CancellationToken Stop { get; }
 
     public static async Task<FakeCall?> ReadAsync(Stream stream, CancellationToken stop)
@@ -210,7 +211,7 @@ internal sealed class FakeCall
         await _stream.FlushAsync(Stop);
     }
 
-    /// <summary>Starts a response that is sent in chunks.</summary>
+    /// <summary>Starts a chunked response.</summary>
     public Task BeginAsync(string type = "application/json") =>
         RawAsync($"HTTP/1.1 200 OK\r\nContent-Type: {type}\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n");
 
@@ -225,17 +226,17 @@ internal sealed class FakeCall
 
     public Task EndAsync() => RawAsync("0\r\n\r\n");
 
-    /// <summary>Reads some characters that the client sends after its request.</summary>
+    /// <summary>Reads the given number of bytes following the request, as UTF-8 text.</summary>
     public Task<string> ReadTextAsync(int length) => TakeAsync(_stream, length, Stop);
 
-    /// <summary>Reads what the client sends after its request, until it ends its direction.</summary>
+    /// <summary>Reads everything following the request until the client closes its side of the connection.</summary>
     public async Task<string> ReadToEndAsync()
     {
         using var reader = new StreamReader(_stream, leaveOpen: true);
         return await reader.ReadToEndAsync(Stop);
     }
 
-    /// <summary>Waits until the test ends.</summary>
+    /// <summary>Hangs until the engine is disposed.</summary>
     public Task HangAsync() => Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, Stop);
 
     private static async Task<string?> WaitUntilAsync(Stream stream, string end, CancellationToken stop)

@@ -4,15 +4,15 @@ using System.Diagnostics;
 namespace Swarm.Tests.Engines;
 
 /// <summary>
-/// A real Docker Engine that shares nothing with the machine's own engine: it has its own data, socket, containerd, cgroups, processes,
-/// mounts and network. The script eng/labs/engine.sh creates it. All its parts are removed when this object is disposed or when its process ends
-/// for any reason. The engine contains the image <see cref="Image"/>. Not thread-safe: run one command at a time.
+/// A real Docker Engine, created by eng/labs/engine.sh and preloaded with <see cref="Image"/>. Its data, socket, containerd, cgroups,
+/// processes, mounts and network are isolated from the host's engine. Everything is cleaned up on disposal or when the owning process exits
+/// for any reason. This type is not thread-safe; run one command at a time.
 /// </summary>
 public sealed class PrivateEngine : IAsyncDisposable
 {
     /// <summary>
-    /// The image that each engine contains. By default, it runs until it is stopped. Its command <c>web</c> serves a page on port $PORT, or
-    /// on port 80.
+    /// The image preloaded into every engine. Its default command runs until stopped, and its <c>web</c> command serves a page on $PORT (80
+    /// by default).
     /// </summary>
     public const string Image = "swarm-test:latest";
 
@@ -32,10 +32,10 @@ public sealed class PrivateEngine : IAsyncDisposable
     /// <summary>The address of the engine.</summary>
     public Uri Endpoint { get; }
 
-    /// <summary>The directory with all files of the engine. The log file is dockerd.log.</summary>
+    /// <summary>The directory that holds the engine's files, including dockerd.log.</summary>
     public string Root { get; }
 
-    /// <summary>The file of the engine's network namespace. It exists until the engine is disposed, also while the engine is stopped.</summary>
+    /// <summary>The path to the engine's network namespace. It remains valid until disposal, even while the engine is stopped.</summary>
     public string NetworkNamespace => $"/proc/{Holder}/ns/net";
 
     /// <summary>Starts an engine and waits until it responds and has loaded its image.</summary>
@@ -75,12 +75,11 @@ public sealed class PrivateEngine : IAsyncDisposable
         throw new PrivateEngineException("cannot start a private Docker Engine on this machine: " + string.Join(' ', said).Trim());
     }
 
-    /// <summary>Starts the engine again after a stop or a kill.</summary>
+    /// <summary>Restarts the engine after it has been stopped or killed.</summary>
     public Task StartAgainAsync(CancellationToken cancellationToken = default) => CommandAsync("start", cancellationToken);
 
     /// <summary>
-    /// Stops the engine like a normal shutdown. Its containers also end, except with the option
-    /// <see cref="PrivateEngineOptions.LiveRestore"/>.
+    /// Shuts down the engine gracefully. Its containers also stop unless <see cref="PrivateEngineOptions.LiveRestore"/> is set.
     /// </summary>
     public Task StopAsync(CancellationToken cancellationToken = default) => CommandAsync("stop", cancellationToken);
 
@@ -94,11 +93,11 @@ public sealed class PrivateEngine : IAsyncDisposable
     public Task ResumeAsync(CancellationToken cancellationToken = default) => CommandAsync("resume", cancellationToken);
 
     /// <summary>
-    /// Gets the command line that runs a program of this machine in the engine's network. The program replaces the started process.
+    /// Wraps a host command to run in the engine's network namespace. The wrapper execs the command, preserving the process ID.
     /// </summary>
     public string[] CommandInNetwork(params string[] command) => ["nsenter", "--target", Holder, "--net", "--", .. command];
 
-    /// <summary>Runs a program of this machine in the engine's network. There, it can reach the ports of containers.</summary>
+    /// <summary>Runs a host command in the engine's network namespace, where container ports are reachable.</summary>
     public async Task<CommandResult> InNetworkAsync(CancellationToken cancellationToken, params string[] command)
     {
         string[] there = CommandInNetwork(command);
@@ -109,9 +108,7 @@ public sealed class PrivateEngine : IAsyncDisposable
         return new CommandResult(process.ExitCode, await output, await error);
     }
 
-    /// <summary>
-    /// Connects the networks of two engines with a cable. Both get an address. Without it, an engine has no connection to other machines.
-    /// </summary>
+    /// <summary>Connects two otherwise isolated engines with a veth pair and assigns each an address.</summary>
     /// <param name="address">The address of this engine, for example <c>10.99.0.1/24</c>.</param>
     /// <param name="otherAddress">The address of the other engine.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -135,7 +132,7 @@ public sealed class PrivateEngine : IAsyncDisposable
         }
     }
 
-    /// <summary>Fills the disk of the engine. Needs <see cref="PrivateEngineOptions.DataSize"/>.</summary>
+    /// <summary>Fills the engine's disk. Requires <see cref="PrivateEngineOptions.DataSize"/>.</summary>
     public async Task FillDiskAsync(CancellationToken cancellationToken = default)
     {
         await using var file = new FileStream(Ballast, FileMode.Create, FileAccess.Write, FileShare.None, bufferSize: 0);
@@ -172,7 +169,7 @@ public sealed class PrivateEngine : IAsyncDisposable
 
     private void KeepLog()
     {
-        // The benchmarks start engines, too. Only the tests keep the log.
+        // Keep the log only for tests, not for benchmarks.
         string log = Path.Combine(Root, "dockerd.log");
         if (TestContext.Current.PipelineStage != TestPipelineStage.Unknown && File.Exists(log))
         {
@@ -180,7 +177,7 @@ public sealed class PrivateEngine : IAsyncDisposable
         }
     }
 
-    // The disk is mounted only in the mount namespace of the engine. So the path leads through one of its processes.
+    // The disk is mounted only in the engine's mount namespace, so reach it through /proc.
     private string Ballast =>
         _ownDisk
             ? $"/proc/{Holder}/root{Root}/data/ballast"

@@ -7,19 +7,19 @@ public sealed class PrivateEngineOptions
     /// <summary>The host name that the engine reports.</summary>
     public string Name { get; set; } = "engine";
 
-    /// <summary>True if containers continue after the engine stops. By default, they end with the engine, as on most machines.</summary>
+    /// <summary>Whether containers keep running after the engine stops. The default is false, as on most installations.</summary>
     public bool LiveRestore { get; set; }
 
-    /// <summary>The size of the engine's own disk in memory, for example <c>64m</c>. Null uses the disk of the machine.</summary>
+    /// <summary>The size of a dedicated in-memory data disk, such as <c>64m</c>, or null to use the host's disk.</summary>
     public string? DataSize { get; set; }
 
-    /// <summary>The storage driver. Null uses overlay2, or vfs if overlay2 does not work.</summary>
+    /// <summary>The storage driver, or null to use overlay2 with a fallback to vfs.</summary>
     public string? StorageDriver { get; set; }
 
-    /// <summary>A label of the engine, in the form <c>KEY=VALUE</c>. Null sets no label.</summary>
+    /// <summary>An optional engine label in the form <c>KEY=VALUE</c>.</summary>
     public string? Label { get; set; }
 
-    /// <summary>True if the engine has its own <c>/run</c>. Then it does not find the plugins of nodes on this machine.</summary>
+    /// <summary>Whether the engine gets a private <c>/run</c>, which hides the plugins of nodes on this machine.</summary>
     public bool HasOwnRunDirectory { get; set; }
 
     /// <summary>True to register gVisor as the runtime <c>runsc</c>.</summary>

@@ -2,14 +2,13 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// Reads the tests that a script leaves out. The variable <c>SWARM_LEFT_OUT</c> names a file such as <c>tests/not-under-wine.txt</c>, which
-/// describes the format.
+/// Reads the list of tests to skip from the file named by <c>SWARM_LEFT_OUT</c>. See <c>tests/not-under-wine.txt</c> for the format.
 /// </summary>
 internal static class LeftOutTests
 {
     private static readonly Dictionary<string, string> Reasons = Read(Environment.GetEnvironmentVariable("SWARM_LEFT_OUT"));
 
-    /// <summary>Gets why a test is left out. Null if it must run.</summary>
+    /// <summary>Returns the reason to skip a test, or null if it should run.</summary>
     public static string? FindReason(Type type, string method) =>
         Reasons.GetValueOrDefault($"{type.FullName}.{method}") ?? Reasons.GetValueOrDefault(type.FullName!);
 

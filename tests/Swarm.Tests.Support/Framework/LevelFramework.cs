@@ -6,8 +6,9 @@ using Xunit.v3;
 namespace Swarm.Tests;
 
 /// <summary>
-/// Gives each test the trait <c>Level</c>, and skips tests whose needs are not met. A runner sees only the fast level, unless its command line
-/// names a level: <c>--filter-trait Level=Smoke</c>, or <c>'Level=*'</c> for all. So <c>dotnet test</c> and each IDE run the same tests.
+/// Adds the <c>Level</c> trait to each test and skips tests with unmet prerequisites. By default only the fast suite is discovered, so
+/// <c>dotnet test</c> and IDEs run the same tests. Select another suite with <c>--filter-trait Level=Smoke</c>, or all of them with
+/// <c>'Level=*'</c>.
 /// </summary>
 public sealed class LevelFramework : XunitTestFramework
 {
@@ -45,7 +46,7 @@ public sealed class LevelFramework : XunitTestFramework
 
             if (level == TestLevel.Fast)
             {
-                // The other needs are those of its project.
+                // Any other prerequisites are inherited from the project and don't apply to fast tests.
                 needs = [.. needs.Where(static need => need == TestMachine.Linux)];
             }
             else if (named is { IsPortable: false })
@@ -72,7 +73,7 @@ public sealed class LevelFramework : XunitTestFramework
                     Set(test, nameof(test.SkipReason), lack);
                 }
 
-                // A hanging test must fail with its name. The other levels, and many chosen seeds, need as long as they need.
+                // Set a timeout so that a hung test is reported by name. Explicitly selected suites and seeds can take arbitrarily long.
                 if (!IsLevelNamed && !TestSeeds.AreChosen)
                 {
                     // With random seeds, a simulation often does 20 times as much work.
@@ -84,7 +85,7 @@ public sealed class LevelFramework : XunitTestFramework
             });
         }
 
-        // xunit lets only its own kinds of test cases set these properties.
+        // These setters are accessible only to xUnit's test case classes.
         private static void Set(XunitTestCase test, string property, object value) =>
             typeof(XunitTestCase).GetProperty(property)!.SetValue(test, value);
 

@@ -2,10 +2,10 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// Names what tests need. If this machine lacks one of these things, they are skipped with the reason. The needs of the method, the class
-/// and the assembly add up. A test of the fast level can only need <see cref="TestMachine.Linux"/>.
+/// Declares test prerequisites. If one is missing, the test is skipped with an explanation. Method, class and assembly attributes are
+/// combined. Fast tests may require only <see cref="TestMachine.Linux"/>.
 /// </summary>
-/// <param name="needs">Constants of <see cref="TestMachine"/>, names of programs, and complete paths of files.</param>
+/// <param name="needs"><see cref="TestMachine"/> constants, executable names or absolute file paths.</param>
 [AttributeUsage(AttributeTargets.Assembly | AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class NeedsAttribute(params string[] needs) : Attribute
 {

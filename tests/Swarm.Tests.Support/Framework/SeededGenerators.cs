@@ -3,12 +3,14 @@ using CsCheck;
 
 namespace Swarm.Tests;
 
-/// <summary>Makes the values of CsCheck the same in each run. By itself, CsCheck selects new random values each time.</summary>
+/// <summary>Makes CsCheck generators deterministic. By default, they produce different values on every run.</summary>
 internal static class SeededGenerators
 {
-    /// <summary>Gets a generator with fixed values. In the long level, the values are random: see <see cref="TestSeeds"/>.</summary>
+    /// <summary>
+    /// Returns a deterministic generator, except in the long suite, where values stay random (see <see cref="TestSeeds"/>).
+    /// </summary>
     /// <param name="generator">The generator. Call <c>Sample</c> on the result.</param>
-    /// <param name="failedBefore">Seeds that CsCheck has printed in the long level. Their values come first in the fast level.</param>
+    /// <param name="failedBefore">Failing seeds that CsCheck reported in the long suite. The fast suite replays them first.</param>
     public static Gen<T> Seeded<T>(this Gen<T> generator, params string[] failedBefore) =>
         TestSeeds.AreRandom ? generator : new FixedValues<T>(generator, failedBefore);
 
@@ -16,7 +18,7 @@ internal static class SeededGenerators
     {
         private int _count;
 
-        // CsCheck calls this from several threads. So each value has its own seed, which depends only on its number.
+        // CsCheck calls this concurrently, so derive each value's seed from its index alone.
         public override T Generate(PCG pcg, Size? min, out Size size)
         {
             int number = Interlocked.Increment(ref _count) - 1;
@@ -24,7 +26,8 @@ internal static class SeededGenerators
             return generator.Generate(seeded, min, out size);
         }
 
-        // The first output of PCG comes directly from its seed, and small seeds would all give 0. This is the last step of splitmix64.
+        // Scramble the index with the splitmix64 finalizer. PCG's first output comes directly from its seed and would be 0 for all small
+        // seeds.
         private static ulong Spread(int number)
         {
             ulong bits = (ulong)(number + 1) * 0x9E3779B97F4A7C15;

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests;
 
-/// <summary>The levels of tests. docs/contributing/tests.md says which level a new test belongs to.</summary>
+/// <summary>The test suites. See docs/contributing/tests.md to choose one for a new test.</summary>
 internal enum TestLevel
 {
-    /// <summary>Runs in <c>dotnet test</c>. Needs no root and no other program. Its result does not depend on real time or on chance.</summary>
+    /// <summary>
+    /// Deterministic tests that don't depend on real time, root access or external programs. Run with <c>dotnet test</c>.
+    /// </summary>
     Fast,
 
-    /// <summary>Uses a real part, such as a Docker Engine, and asserts a final state. Runs in <c>./test.sh --smoke</c>.</summary>
+    /// <summary>
+    /// Tests that use a real dependency, such as Docker Engine, and assert on the final state. Run with <c>./test.sh --smoke</c>.
+    /// </summary>
     Smoke,
 
-    /// <summary>Everything else. Runs in <c>./test.sh --all</c>.</summary>
+    /// <summary>All other tests. Run with <c>./test.sh --all</c>.</summary>
     Long,
 }

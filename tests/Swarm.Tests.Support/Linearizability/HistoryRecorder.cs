@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Tests;
 
-/// <summary>Records a concurrent history. Thread-safe. One counter creates all sequence numbers, so clocks do not matter.</summary>
-/// <typeparam name="TInput">The type of a request.</typeparam>
-/// <typeparam name="TOutput">The type of a response.</typeparam>
+/// <summary>Records a concurrent history, ordering events with a single counter rather than clocks. This type is thread-safe.</summary>
+/// <typeparam name="TInput">The request type.</typeparam>
+/// <typeparam name="TOutput">The response type.</typeparam>
 internal sealed class HistoryRecorder<TInput, TOutput>
 {
     private readonly Lock _gate = new();
@@ -11,7 +11,7 @@ internal sealed class HistoryRecorder<TInput, TOutput>
     private readonly List<HistoryOperation<TInput, TOutput>> _closed = [];
     private long _stamp;
 
-    /// <summary>Records a call. Use this method before you send the request.</summary>
+    /// <summary>Records an invocation. Call this before sending the request.</summary>
     /// <returns>The sequence number, which identifies the call.</returns>
     public long Call(int client, TInput input)
     {
@@ -22,12 +22,10 @@ internal sealed class HistoryRecorder<TInput, TOutput>
         }
     }
 
-    /// <summary>
-    /// Records a response. Use this method after you received the response. A call without a response has an unknown outcome.
-    /// </summary>
+    /// <summary>Records a response after it is received. Until then, the call's outcome is unknown.</summary>
     /// <param name="call">The sequence number of the call.</param>
     /// <param name="output">The response.</param>
-    /// <exception cref="ArgumentException">The call does not exist, or has already ended.</exception>
+    /// <exception cref="ArgumentException">The call does not exist or has already completed.</exception>
     public void Return(long call, TOutput output)
     {
         lock (_gate)
@@ -39,7 +37,7 @@ internal sealed class HistoryRecorder<TInput, TOutput>
 
     /// <summary>Removes a rejected operation from the history, because it had no effect.</summary>
     /// <param name="call">The sequence number of the call.</param>
-    /// <exception cref="ArgumentException">The call does not exist, or has already ended.</exception>
+    /// <exception cref="ArgumentException">The call does not exist or has already completed.</exception>
     public void Rejected(long call)
     {
         lock (_gate)
@@ -49,7 +47,7 @@ internal sealed class HistoryRecorder<TInput, TOutput>
     }
 
     /// <summary>Gets the current history, ordered by call. Calls without a response have an unknown outcome.</summary>
-    /// <returns>A copy.</returns>
+    /// <returns>A copy of the history.</returns>
     public IReadOnlyList<HistoryOperation<TInput, TOutput>> Snapshot()
     {
         lock (_gate)
@@ -71,15 +69,16 @@ internal sealed class HistoryRecorder<TInput, TOutput>
             : throw new ArgumentException($"Call {call} does not exist, or has already ended.", nameof(call));
 }
 
-/// <summary>An operation in a history. Histories do not contain rejected operations, because these had no effect.</summary>
-/// <typeparam name="TInput">The type of a request.</typeparam>
-/// <typeparam name="TOutput">The type of a response.</typeparam>
+/// <summary>An operation in a history. Rejected operations are omitted because they had no effect.</summary>
+/// <typeparam name="TInput">The request type.</typeparam>
+/// <typeparam name="TOutput">The response type.</typeparam>
 /// <param name="Client">The client that called the operation.</param>
 /// <param name="Call">The sequence number of the call.</param>
-/// <param name="Return">The sequence number of the response, higher than <paramref name="Call"/>; <see cref="long.MaxValue"/> if the
-/// outcome is unknown.</param>
+/// <param name="Return">
+/// The response's sequence number (greater than <paramref name="Call"/>), or <see cref="long.MaxValue"/> if the outcome is unknown.
+/// </param>
 /// <param name="Input">The request.</param>
-/// <param name="Output">The response. It has no meaning if the outcome is unknown.</param>
+/// <param name="Output">The response, which is undefined if the outcome is unknown.</param>
 internal sealed record HistoryOperation<TInput, TOutput>(int Client, long Call, long Return, TInput Input, TOutput? Output)
 {
     /// <summary>Gets whether the outcome is unknown. Such an operation can take effect at any time after its call, or never.</summary>

@@ -2,22 +2,20 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// Checks whether a concurrent history is linearizable: Wing and Gong, "Testing and Verifying Concurrent Objects" (1993), with the cache of
-/// visited configurations and the partition by key of Lowe, "Testing for Linearizability" (2017). Thread-safe. It keeps no state between
-/// calls.
+/// Checks whether a concurrent history is linearizable, using the algorithm from Wing and Gong, "Testing and Verifying Concurrent Objects"
+/// (1993), with memoization and per-key partitioning from Lowe, "Testing for Linearizability" (2017). This type is stateless and
+/// thread-safe.
 /// </summary>
 internal static class LinearizabilityChecker
 {
     /// <summary>Checks a history.</summary>
     /// <typeparam name="TState">The type of the model's state.</typeparam>
-    /// <typeparam name="TInput">The type of a request.</typeparam>
-    /// <typeparam name="TOutput">The type of a response.</typeparam>
-    /// <param name="model">The model of the object.</param>
-    /// <param name="history">The operations in any order. All sequence numbers must be different.</param>
-    /// <param name="options">The limits. Null: the defaults.</param>
-    /// <returns>
-    /// The verdict with an explanation. If one key has an error and the search for another key gave up, the verdict is the error.
-    /// </returns>
+    /// <typeparam name="TInput">The request type.</typeparam>
+    /// <typeparam name="TOutput">The response type.</typeparam>
+    /// <param name="model">The sequential model to check against.</param>
+    /// <param name="history">The operations, in any order. Sequence numbers must be unique.</param>
+    /// <param name="options">The search limits, or null to use the defaults.</param>
+    /// <returns>The verdict and an explanation. A violation on one key takes precedence over an inconclusive search on another.</returns>
     /// <exception cref="ArgumentException">An option is out of range, or an operation returns before its call.</exception>
     public static LinearizabilityResult Check<TState, TInput, TOutput>(
         ISequentialModel<TState, TInput, TOutput> model,
@@ -80,21 +78,19 @@ internal static class LinearizabilityChecker
 internal sealed class LinearizabilityOptions
 {
     /// <summary>
-    /// Gets or sets the maximum number of stored states for all keys together: 2,000,000 by default, at least 1. Then the checker gives up.
+    /// Gets or sets how many states to explore across all keys before giving up. Must be at least 1. The default is 2,000,000.
     /// </summary>
     public long MaxStates { get; set; } = 2_000_000;
 
     /// <summary>
-    /// Gets or sets the maximum time, as measured by <see cref="Time"/>: 30 s by default, more than zero. Then the checker gives up.
+    /// Gets or sets how long to search before giving up, as measured by <see cref="Time"/>. Must be positive. The default is 30 seconds.
     /// </summary>
     public TimeSpan Budget { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Gets or sets the clock for <see cref="Budget"/>. Null by default: then only <see cref="MaxStates"/> limits the check.
-    /// </summary>
+    /// <summary>Gets or sets the clock for <see cref="Budget"/>. If null (the default), only <see cref="MaxStates"/> applies.</summary>
     public TimeProvider? Time { get; set; }
 
-    /// <summary>Checks the options.</summary>
+    /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     internal void Validate()
     {
@@ -106,15 +102,16 @@ internal sealed class LinearizabilityOptions
 }
 
 /// <summary>The result of the <see cref="LinearizabilityChecker"/>.</summary>
-/// <param name="StatesExplored">The number of visited states, for all keys together.</param>
-/// <param name="Report">Empty if the history is linearizable. Otherwise the key, the longest possible order, and the operations that do not
-/// fit into it.</param>
+/// <param name="StatesExplored">The number of states visited across all keys.</param>
+/// <param name="Report">
+/// The failing key, the longest valid order found and the operations that didn't fit, or an empty string if the history is linearizable.
+/// </param>
 internal sealed record LinearizabilityResult(LinearizabilityVerdict Verdict, long StatesExplored, string Report);
 
-/// <summary>The verdict of the checker. Only <see cref="Linearizable"/> is a success.</summary>
+/// <summary>The checker's verdict. Only <see cref="Linearizable"/> counts as a pass.</summary>
 internal enum LinearizabilityVerdict
 {
-    /// <summary>There was no result within the limits. This is not a success.</summary>
+    /// <summary>The search hit a limit and was inconclusive.</summary>
     GaveUp,
 
     /// <summary>There is an order that explains all responses.</summary>

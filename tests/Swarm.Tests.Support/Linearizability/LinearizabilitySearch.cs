@@ -5,8 +5,8 @@ using System.Globalization;
 using System.Text;
 
 /// <summary>
-/// Searches a valid order for the operations of one key. It uses a list of calls and returns, ordered by time. An operation is removed from
-/// this list when it gets its place in the order.
+/// Searches for a valid linearization of one key's operations. Calls and returns are kept in a time-ordered linked list, and each operation
+/// is unlinked as it is linearized.
 /// </summary>
 internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
     where TState : notnull
@@ -49,8 +49,8 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
             }
         }
 
-        // If sequence numbers are equal, calls (odd nodes) come first. Such operations overlap, so the verdict never depends on their
-        // order.
+        // Break ties by putting calls (odd nodes) first, so that the operations count as concurrent and their order can't affect the
+        // verdict.
         var last = 0;
         foreach (var (_, node) in events.OrderBy(e => e.Stamp).ThenBy(e => e.Node % 2 == 0).ThenBy(e => e.Node))
         {
@@ -110,7 +110,7 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
                 continue;
             }
 
-            // This operation has ended but has no place yet, so no later operation can come first. Undo the last choice.
+            // This operation returned without being linearized, and no later operation may precede it, so backtrack.
             if (_order.Count > _longest.Length)
             {
                 _longest = [.. _order.Reverse().Select(o => o.Operation)];
@@ -168,7 +168,7 @@ internal sealed class LinearizabilitySearch<TState, TInput, TOutput>
         _hash ^= z ^ (z >> 27);
     }
 
-    // Do not store the full words at the start and the empty words at the end. The rest is only about as large as the number of concurrent
+    // Trim the bitset's leading all-one and trailing all-zero words. What remains is roughly proportional to the number of concurrent
     // operations.
     private bool Remember(TState state)
     {

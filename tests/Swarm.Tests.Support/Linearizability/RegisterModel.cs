@@ -2,12 +2,9 @@
 namespace Swarm.Tests;
 
 /// <summary>
-/// A model of registers with the operations read, write and compare-and-set. Each register starts with 0. Each register is a separate key.
+/// Models registers that support read, write and compare-and-set. Each key is an independent register with an initial value of 0.
 /// </summary>
-/// <remarks>
-/// The output of a read is the value. The output of a compare-and-set is 1 if the value was set, otherwise 0. The output of a write is
-/// ignored.
-/// </remarks>
+/// <remarks>A read returns the value, and a compare-and-set returns 1 on success or 0 on failure. A write's output is ignored.</remarks>
 internal sealed class RegisterModel : ISequentialModel<long, RegisterInput, long>
 {
     public long Initial => 0;
@@ -37,7 +34,7 @@ internal sealed class RegisterModel : ISequentialModel<long, RegisterInput, long
 /// <param name="Expected">The expected value, for a compare-and-set.</param>
 internal readonly record struct RegisterInput(string Key, RegisterAction Action, long Value = 0, long Expected = 0);
 
-/// <summary>The kind of an operation on a register.</summary>
+/// <summary>The kind of register operation.</summary>
 internal enum RegisterAction
 {
     /// <summary>Returns the value.</summary>

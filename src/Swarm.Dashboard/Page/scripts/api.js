@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// Calls the server. The README of the package describes the messages.
+// API client. The package README documents the messages.
 
 import { readSession, withSession } from './session.js';
 
-/** A response with an error. The message is for people. */
+/** An error response with a user-facing message. */
 export class ApiError extends Error {
   constructor(message, status) {
     super(message);
@@ -11,21 +11,21 @@ export class ApiError extends Error {
   }
 }
 
-/** Gets an object. */
+/** Fetches JSON. */
 export const get = async (path) => (await call(path)).json();
 
-/** Sends a request that has effects. */
+/** Sends a state-changing request. */
 export async function post(path, body) {
-  // Over plain HTTP, browsers do not say that the page itself sends a request. A proxy can also replace the name of the host.
+  // Over plain HTTP, browsers don't mark requests as same-origin, and a proxy may rewrite the host name.
   const proof = isSecureContext ? {} : { 'swarm-page': (await get('token')).token };
   return (await call(path, { method: 'POST', headers: { 'content-type': 'application/json', ...proof }, body: JSON.stringify(body) })).json();
 }
 
 /**
- * Reads a stream of events. `EventSource` cannot send the session.
- * @param {string} path The path of the stream.
- * @param {Object<string, function>} on Receives the data of each event. Also `open`, and `closed` with the error if the server has sent one.
- * @returns {function} Closes the stream. Then `closed` is not called.
+ * Reads server-sent events. `EventSource` cannot send the session.
+ * @param {string} path The stream path.
+ * @param {Object<string, function>} on Data handlers by event name, plus `open` and `closed` (given the server's error, if any).
+ * @returns {function} Closes the stream without calling `closed`.
  */
 export function openStream(path, on) {
   const end = new AbortController();
@@ -33,7 +33,7 @@ export function openStream(path, on) {
   return () => end.abort();
 }
 
-/** Opens a WebSocket. Its constructor cannot add headers, so the session is the name of a protocol. */
+/** Opens a WebSocket. The constructor cannot set headers, so the session is sent as a subprotocol. */
 export function openSocket(path) {
   const address = new URL(`api/${path}`, document.baseURI);
   address.protocol = address.protocol.replace('http', 'ws');
@@ -53,7 +53,7 @@ async function readStream(path, on, signal) {
   on.open();
   let text = '';
   for (;;) {
-    // An interrupted connection is the end of the stream, too.
+    // Treat a dropped connection as end of stream.
     const { done, value } = await reader.read().catch(() => ({ done: true }));
     if (signal.aborted) return;
     if (done) break;
@@ -81,7 +81,7 @@ async function call(path, options = {}) {
   throw new ApiError(body?.error ?? `The server responded with the status ${response.status}.`, response.status);
 }
 
-// An application with users of its own shows its own page to users who must sign in.
+// An application with its own authentication serves its own sign-in page.
 function signInAgain(response) {
   if (response.headers.get('www-authenticate') === 'Bearer') location.replace(`login${location.hash}`);
   else location.reload();

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Cluster } from './model/cluster.js';
 
-/** The data that all parts of the page share. */
+/** State shared across the page. */
 export const app = {
   cluster: new Cluster(),
-  /** The permissions of the viewer. */
+  /** The viewer's permissions. */
   access: { canChange: false },
-  /** The kinds of things that the cluster has. */
+  /** The features the cluster uses. */
   features: {},
   /** Whether the live stream is connected. */
   isConnected: false,

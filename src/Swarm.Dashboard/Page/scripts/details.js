@@ -12,9 +12,9 @@ const entries = new Map();
 let generation = 0;
 
 /**
- * Gets data that the live stream does not contain. A page calls this function each time it is drawn. The data is requested again when `version`
- * changes, but not more often than every two seconds.
- * @returns {{data?: any, error?: Error}} The last response. Both are missing before the first response.
+ * Gets data that is not in the live stream. Pages call this on every render; the data is refetched when `version`
+ * changes, at most once every two seconds.
+ * @returns {{data?: any, error?: Error}} The latest response. Both are unset until one arrives.
  */
 export function details(path, version) {
   const entry = entries.get(path) ?? { version: null, at: 0, timer: 0, isLoading: false };
@@ -36,16 +36,16 @@ export function details(path, version) {
   return entry;
 }
 
-/** Gets data about which the live stream does not notify. It is requested again every 10 seconds, and when `version` changes. */
+/** Polls data the live stream doesn't track, every 10 seconds and whenever `version` changes. */
 export const polled = (path, version = '') => details(path, `${version} ${generation} ${Math.floor(Date.now() / pollInterval)}`);
 
-/** Gets data about work, every five seconds. Only the leader has it, so it is not known without one. */
+/** Polls work data every five seconds. Only the leader has it, so it is unavailable without one. */
 export function fromLeader(path, values = {}) {
   if (app.cluster.problem) return { error: new Error('This is not known now, because only a leader of the managers can tell.') };
   return details(withQuery(path, values), `${generation} ${Math.floor(Date.now() / workInterval)}`);
 }
 
-/** Requests the polled data again, because the user has changed the cluster. */
+/** Refetches polled data after the user changes the cluster. */
 export function pollAgain() {
   generation++;
   refresh();
@@ -59,7 +59,7 @@ async function load(path, entry, version) {
     entry.error = undefined;
   } catch (error) {
     entry.error = error;
-    // No manager responds now. Request the data again later.
+    // No manager is responding; retry later.
     if (error.status === 0 || error.status === 503) entry.version = null;
   }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Describes elements as plain objects, and changes the document until it matches the description. Elements stay the same when only their
-// content changes. So the focus, the selection and the scroll position survive live changes.
+// A virtual DOM: describes elements as plain objects and patches the document to match. Elements are reused when only their
+// content changes, so focus, selection and scroll position survive live updates.
 
 const described = Symbol('description');
 const dispose = Symbol('dispose');
@@ -9,24 +9,24 @@ const noProps = Object.freeze({});
 const flags = new Set(['checked', 'disabled', 'selected']);
 
 /**
- * Describes an element.
- * @param {string} tag The name of the element.
- * @param {object?} props Attributes, and functions for events such as `onclick`. `key` identifies the element among its siblings. `style` is
- * an object with CSS properties. `host` is a function that receives the new element and fills it itself. It can return a function that ends
- * its work when the element is removed. Another `key` creates a new host.
- * @param {...any} children Descriptions and texts. Lists are allowed, and empty values are left out.
+ * Creates a virtual node.
+ * @param {string} tag The tag name.
+ * @param {object?} props Attributes and event handlers such as `onclick`. `key` identifies the element among its siblings. `style` is
+ * an object of CSS properties. `host` is a function that populates the new element itself and may return a cleanup function,
+ * which runs when the element is removed. Changing `key` creates a new host.
+ * @param {...any} children Virtual nodes and strings. Arrays are flattened and empty values skipped.
  */
 export function h(tag, props, ...children) {
   return { tag, props: props ?? noProps, key: props?.key, children: flatten(children, []) };
 }
 
-/** Changes the content of an element until it matches the descriptions. */
+/** Patches an element's content to match the virtual nodes. */
 export function render(container, ...children) {
   const focused = document.activeElement;
   const hosts = [];
   updateChildren(container, flatten(children, []), hosts);
   for (const node of hosts) node[dispose] = node[described].props.host(node) ?? null;
-  // A moved element loses the focus.
+  // A moved element loses focus.
   if (focused && focused !== document.activeElement && container.contains(focused)) focused.focus({ preventScroll: true });
 }
 
@@ -62,7 +62,7 @@ function updateChildren(parent, children, hosts) {
   }
 }
 
-// Finds the elements with keys. Removes those that are no longer described, so that the others keep their place.
+// Collects keyed elements, removing stale ones so the rest don't have to move.
 function findKeyed(parent, children) {
   const keyed = new Map();
   const wanted = new Set();
@@ -113,7 +113,7 @@ function update(node, child, hosts) {
   setValue(node, child);
 }
 
-// The options of a list must exist before one of them is selected. An unchanged value is not set again, because that moves the cursor.
+// Options must exist before one can be selected. Skip unchanged values, because setting one moves the caret.
 function setValue(node, child) {
   if (!('value' in child.props)) return;
   const value = String(child.props.value ?? '');

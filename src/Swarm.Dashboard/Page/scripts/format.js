@@ -1,17 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-// Writes numbers, amounts and times for people.
+// Formats numbers, sizes and times for display.
 
 const numbers = new Intl.NumberFormat('en');
 const days = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'medium', hourCycle: 'h23' });
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
 
-/** Writes a number: 2,000. */
+/** Formats a number: 2,000. */
 export const number = (value) => numbers.format(value);
 
-/** Writes a number with its noun: "1 task", "2,000 tasks". */
+/** Formats a number with its noun: "1 task", "2,000 tasks". */
 export const count = (value, noun, plural = noun + 's') => `${numbers.format(value)} ${value === 1 ? noun : plural}`;
 
-/** Writes a number of bytes: 1.5 GiB. */
+/** Formats a byte count: 1.5 GiB. */
 export function bytes(value) {
   let unit = 0;
   while (value >= 1023.5 && unit < units.length - 1) {
@@ -21,16 +21,16 @@ export function bytes(value) {
   return `${value < 10 && unit > 0 ? Math.round(value * 10) / 10 : Math.round(value)} ${units[unit]}`;
 }
 
-/** Writes a number of processors: 0.25, 1.5, 12. */
+/** Formats a CPU count: 0.25, 1.5, 12. */
 export const processors = (value) => value < 10 ? String(Math.round(value * 100) / 100) : numbers.format(Math.round(value));
 
-/** Writes a part of 1 as a percentage: 0.256 is "26 %". */
+/** Formats a fraction as a percentage: 0.256 is "26 %". */
 export const percent = (part) => `${Math.round(part * 100)} %`;
 
-/** Makes a sentence from a reason. A name at its start keeps its case. */
+/** Turns a reason into a sentence. A leading name keeps its case. */
 export const sentence = (text) => text.replace(/^(the|its?|no) /, (word) => word[0].toUpperCase() + word.slice(1)).replace(/\.?$/, '.');
 
-/** Writes a time span: "5 s", "3 min", "2 h 5 min", "12 days". */
+/** Formats a time span: "5 s", "3 min", "2 h 5 min", "12 days". */
 export function span(milliseconds) {
   const seconds = Math.max(0, Math.round(milliseconds / 1000));
   if (seconds < 60) return `${seconds} s`;
@@ -42,7 +42,7 @@ export function span(milliseconds) {
   return whole < 730 ? `${whole} days` : `${Math.floor(whole / 365)} years`;
 }
 
-/** Writes the time that a job needs or waits: "12 ms", "1.4 s", "3 min 5 s", "2 h 5 min". */
+/** Formats a job's run or wait time: "12 ms", "1.4 s", "3 min 5 s", "2 h 5 min". */
 export function duration(milliseconds = 0) {
   if (milliseconds < 999.5) return `${Math.round(milliseconds)} ms`;
   if (milliseconds < 9950) return `${(milliseconds / 1000).toFixed(1)} s`;
@@ -50,19 +50,19 @@ export function duration(milliseconds = 0) {
   return seconds > 60 && seconds < 600 && seconds % 60 ? `${Math.floor(seconds / 60)} min ${seconds % 60} s` : span(milliseconds);
 }
 
-/** Writes how long ago a time was: "3 min ago". */
+/** Formats a past time: "3 min ago". */
 export function ago(time, now = Date.now()) {
   const passed = now - new Date(time).getTime();
   return passed < 1500 ? 'now' : `${span(passed)} ago`;
 }
 
-/** Writes how long it is until a time: "in 3 min". */
+/** Formats a future time: "in 3 min". */
 export const until = (time, now = Date.now()) => `in ${span(new Date(time).getTime() - now)}`;
 
-/** Writes a date and a time in the time zone of the browser. */
+/** Formats a date and time in the browser's time zone. */
 export const dateTime = (time) => days.format(new Date(time));
 
-/** Writes a time in the time zone of the browser, as briefly as possible: "today 03:30:00", "yesterday 03:30:00". */
+/** Formats a time compactly in the browser's time zone: "today 03:30:00", "yesterday 03:30:00". */
 export function moment(time, now = new Date()) {
   const at = new Date(time);
   const distance = Math.round((new Date(at).setHours(0, 0, 0, 0) - new Date(now).setHours(0, 0, 0, 0)) / 86_400_000);
@@ -70,7 +70,7 @@ export function moment(time, now = new Date()) {
   return day ? `${day} ${at.toTimeString().slice(0, 8)}` : dateTime(at);
 }
 
-/** Writes the time of a log line: 14:03:07.250. Before today, it has a date: 12-31 14:03:07.250. */
+/** Formats a log timestamp: 14:03:07.250, or 12-31 14:03:07.250 for earlier days. */
 export function clock(time, now = new Date()) {
   const at = new Date(time);
   const two = (value) => String(value).padStart(2, '0');
@@ -81,5 +81,5 @@ export function clock(time, now = new Date()) {
 /** Joins words: "a, b and c". */
 export const list = (words) => words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)}`;
 
-/** Orders names as people do: node-2 before node-10. */
+/** Natural sort order: node-2 before node-10. */
 export const byName = new Intl.Collator('en', { numeric: true }).compare;

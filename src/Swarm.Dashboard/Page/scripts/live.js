@@ -6,13 +6,13 @@ import { whileVisible } from './visible.js';
 
 const hiddenLimit = 10_000;
 const retryDelay = 3_000;
-// The server sends an event at least every 20 seconds. A broken connection can stay open without any event.
+// The server sends an event at least every 20 seconds. A dead connection can stay open but silent.
 const silenceLimit = 60_000;
 let closeStream = null;
 let silenceTimer = 0;
 let retryTimer = 0;
 
-/** Follows the cluster while the page is visible. */
+/** Watches the cluster while the page is visible. */
 export function follow() {
   whileVisible(() => closeStream || connect(), disconnect, hiddenLimit);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Starts the page, and draws it after each change.
+// Starts the app and re-renders on every change.
 
 import { app } from './app.js';
 import { polled } from './details.js';
@@ -43,7 +43,7 @@ onRefresh(() => {
   const isReady = app.cluster.isLoaded && (features.data || features.error || app.cluster.problem);
   const { title, content, section } = isReady ? view(current) : { title: 'Connecting', content: empty('Waiting for the state of the cluster…') };
 
-  // Beside containers, the pages about work share one tab.
+  // If there are containers too, work pages share one tab.
   const isBelowWork = section !== undefined && !isApplication(app.cluster, app.features);
   const tab = isBelowWork ? 'work' : section ?? current.name;
   document.title = `${title} · Swarm`;
@@ -63,7 +63,7 @@ onRefresh(() => {
 
 addEventListener('hashchange', () => {
   const next = route();
-  // The parts of one page keep the focus and the scroll position.
+  // Navigating within a page keeps focus and scroll position.
   hasNewPage = pageOf(next) !== pageOf(current);
   current = next;
   hideTip();
@@ -71,7 +71,7 @@ addEventListener('hashchange', () => {
 });
 listenForSlash();
 onSignOut(() => location.reload());
-setInterval(refreshLater, timeInterval); // Texts such as "3 min ago" change.
+setInterval(refreshLater, timeInterval); // Keeps "3 min ago" labels current.
 follow();
 refresh();
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Draws the page after its data changed: at most once for each picture of the screen, and not more than five times each second.
+// Re-renders the page when its data changes, at most once per frame and five times per second.
 
 const minInterval = 200;
 let draw = () => {};
@@ -7,17 +7,17 @@ let frame = 0;
 let timer = 0;
 let last = -minInterval;
 
-/** Sets the function that draws the page. */
+/** Sets the render callback. */
 export function onRefresh(action) {
   draw = action;
 }
 
-/** Draws the page now, because the user changed something. */
+/** Renders right away, for user changes. */
 export function refresh() {
   frame ||= requestAnimationFrame(run);
 }
 
-/** Draws the page soon, because the cluster changed. */
+/** Schedules a throttled render, for cluster changes. */
 export function refreshLater() {
   if (frame || timer) return;
   timer = setTimeout(refresh, Math.max(0, last + minInterval - performance.now()));

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The session of a link. It is not a cookie, because browsers send the cookies of a machine to all its ports, also to services of the cluster.
-// Only pages with the same address and port can read this storage. Applications with users of their own have no such session.
+// The session from a sign-in link. Not a cookie, because browsers send cookies to every port on a host, including cluster services.
+// Only same-origin pages can read this storage. Applications with their own authentication have no such session.
 
 const key = `swarm-session ${new URL('.', document.baseURI).pathname}`;
 
@@ -9,7 +9,7 @@ export function readSession() {
   try {
     return localStorage.getItem(key) ?? '';
   } catch {
-    return ''; // The browser does not allow stored data. Then nobody can sign in with a link.
+    return ''; // The browser blocks storage, so sign-in links won't work.
   }
 }
 
@@ -24,7 +24,7 @@ export const onSignOut = (action) => addEventListener('storage', (event) => {
   if (event.key === key && !event.newValue) action();
 });
 
-/** Adds the session to the headers of a request. */
+/** Adds the session to request headers. */
 export function withSession(headers = {}) {
   const session = readSession();
   return session ? { ...headers, 'swarm-session': session } : headers;

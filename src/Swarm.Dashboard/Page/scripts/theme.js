@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Selects the colours before the page is drawn. Without a selection, the page follows the browser. This file is not a module, because modules
-// run later.
+// Applies the theme before first paint, defaulting to the browser's preference. This file is not a module, because modules
+// are deferred.
 
 (() => {
   const key = 'swarm-theme';
@@ -8,11 +8,11 @@
     try {
       return localStorage.getItem(key);
     } catch {
-      return null; // The browser does not allow stored data.
+      return null; // The browser blocks storage.
     }
   };
 
-  /** The selected colours: "light", "dark", or "" for those of the browser. */
+  /** The selected theme: "light", "dark", or "" to follow the browser. */
   window.swarmTheme = {
     get value() {
       return document.documentElement.dataset.theme ?? '';

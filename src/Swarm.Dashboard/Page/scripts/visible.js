@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
 /**
- * Keeps a stream open while the page is visible. Browsers allow few connections for each site, so pages in the background must not keep them.
- * @param {() => void} open Opens the stream, if it is not open. It is called at once, and each time when the page becomes visible.
+ * Keeps a stream open while the page is visible. Browsers limit connections per site, so background tabs must release theirs.
+ * @param {() => void} open Opens the stream if needed. Called immediately and whenever the page becomes visible.
  * @param {() => void} close Closes the stream.
- * @param {number} limit The time in milliseconds for which a hidden page keeps its stream.
- * @returns {() => void} Ends this. It does not close the stream.
+ * @param {number} limit How long a hidden page keeps its stream, in milliseconds.
+ * @returns {() => void} Stops watching without closing the stream.
  */
 export function whileVisible(open, close, limit) {
   let timer = 0;
@@ -16,7 +16,7 @@ export function whileVisible(open, close, limit) {
   };
   document.addEventListener('visibilitychange', check);
   open();
-  // Users can open a page in the background.
+  // The page may have opened in a background tab.
   if (document.hidden) check();
   return () => {
     clearTimeout(timer);

@@ -306,5 +306,5 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
 }
 
 /// <summary>Thrown when this version of the application cannot deserialize a job. The handler has not run.</summary>
-#pragma warning disable CA1032, CA1064 // Only the jobs throw and catch it.
+#pragma warning disable CA1032, CA1064 // Internal to the job system.
 internal sealed class UnreadableJobException(Exception cause) : Exception(cause.Message, cause);

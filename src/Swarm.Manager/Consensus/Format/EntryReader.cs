@@ -126,7 +126,7 @@ internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
         }
         else if (_type != WireFormat.WireType.Varint)
         {
-            return false; // No field of a log entry has another type.
+            return false; // Log entries use no other wire types.
         }
 
         Number = (int)(tag >> 3);

@@ -53,7 +53,7 @@ internal sealed class TaskDecoder
                     task.Slot = field.Value;
                     break;
                 case (ClusterTask.NodeIdFieldNumber, true) when Ascii.IsValid(field.Content):
-                    task.NodeId = Encoding.ASCII.GetString(field.Content); // Many nodes would fill the cache. The store shares their ids.
+                    task.NodeId = Encoding.ASCII.GetString(field.Content); // Node IDs could flood the cache; the store interns them.
                     break;
                 case (ClusterTask.AnnotationsFieldNumber, true):
                     task.Annotations = Share(field, Annotations.Parser);

@@ -333,7 +333,7 @@ internal sealed class ManagerMembership : IManagerMembership
         {
             if (!isNative)
             {
-                return; // A SwarmKit manager does not repeat its request. An operator must demote its former node.
+                return; // SwarmKit managers do not retry. An operator must demote the old node.
             }
 
             throw new SwarmException(

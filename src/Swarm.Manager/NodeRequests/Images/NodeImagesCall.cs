@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// An image request to a single node. Only a few messages are buffered, so a slow node applies backpressure to the sender. Confined to the
 /// service's mailbox.
 /// </summary>
-#pragma warning disable CA1001 // The token source has no timer, and a read can still use its token after the end.
+#pragma warning disable CA1001 // The token source has no timer, and a read may use its token after completion.
 internal sealed class NodeImagesCall(string nodeId)
 #pragma warning restore CA1001
 {

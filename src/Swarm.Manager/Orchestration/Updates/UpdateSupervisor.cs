@@ -269,7 +269,7 @@ internal sealed class UpdateSupervisor(
         {
             if (fresh.Find(static t => t.DesiredState <= TaskState.Running) is not { } starting)
             {
-                return null; // The task had to leave its node before it ran, and there is no replacement to wait for.
+                return null; // The task was evicted before it ran, and there is no replacement to wait for.
             }
 
             DateTimeOffset limit = time.GetStart(starting.CreatedAt()).After(options.UpdateStartTimeout);

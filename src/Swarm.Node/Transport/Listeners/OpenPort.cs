@@ -43,7 +43,10 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
 
     /// <summary>Queues a connection for the web server. Thread-safe.</summary>
     /// <param name="socket">The connection.</param>
-    /// <param name="place">The connection's quota slot, which keeps the queue bounded, for example during thread pool starvation.</param>
+    /// <param name="place">
+    /// The connection's quota slot, which limits the number of open sockets in the queue, for example during thread pool starvation.
+    /// Evicted sockets are closed but remain queued.
+    /// </param>
     public void Add(Socket socket, IDisposable place)
     {
         if (!_accepted.Writer.TryWrite((socket, place)))

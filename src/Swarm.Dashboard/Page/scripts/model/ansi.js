@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reads the escape sequences with which programs colour their output.
+// Parses the ANSI escape sequences that color program output.
 
-// Colours and fonts (SGR), other commands of terminals, titles of windows, and the remaining control characters except tabs.
+// Matches colors and styles (SGR), other terminal commands, window titles, and remaining control characters except tabs.
 const sequence = /\x1b\[([\d;]*)m|\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\x1b]*(?:\x07|\x1b\\)|\x1b[ -/]*[0-~]|[\x00-\x08\x0b-\x1f\x7f]/g;
 
 /** Removes all escape sequences. */
 export const plain = (text) => text.replace(sequence, '');
 
 /**
- * Splits a line into parts with the same colour.
- * @returns {{text: string, style: string}[]} `style` contains names of CSS classes: "bold", "dim", and "colour-0" to "colour-15".
+ * Splits a line into runs of the same color.
+ * @returns {{text: string, style: string}[]} `style` holds CSS class names: "bold", "dim", and "colour-0" to "colour-15".
  */
 export function split(text) {
   const parts = [];
@@ -40,7 +40,7 @@ function apply(style, codes) {
     else if (code >= 90 && code <= 97) next.colour = code - 82;
     else if (code === 39) next.colour = -1;
     else if (code === 38 || code === 48) {
-      // One of 256 colours, or red, green and blue. Only the first 16 have a class.
+      // 256-color palette or RGB. Only the first 16 colors have a class.
       const isPalette = codes[i + 1] === 5;
       if (code === 38) next.colour = isPalette && codes[i + 2] < 16 ? codes[i + 2] : -1;
       i += isPalette ? 2 : 4;

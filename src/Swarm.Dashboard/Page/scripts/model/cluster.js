@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-// The state of the cluster as the live stream describes it, with indexes for the pages.
+// Cluster state from the live stream, indexed for the views.
 
 const historyLength = 60;
 
-/** Receives the events of the live stream. */
+/** Consumes live stream events. */
 export class Cluster {
   nodes = new Map();
   services = new Map();
   tasks = new Map();
-  /** The reason why the state can be outdated, or null. */
+  /** Why the state may be stale, or null. */
   problem = null;
-  /** Whether a complete state was received. */
+  /** Whether a full snapshot has arrived. */
   isLoaded = false;
-  /** Whether the use of processors and memory is known. */
+  /** Whether CPU and memory usage is available. */
   hasUsage = false;
 
   #byNode = new Map();
@@ -21,7 +21,7 @@ export class Cluster {
   #versions = new Map();
   #version = 0;
 
-  /** Applies the event `state`. Values that are 0 are missing in it. */
+  /** Applies a `state` event, which omits zero values. */
   applyState(state) {
     this.#version++;
     if (state.isComplete) {
@@ -39,7 +39,7 @@ export class Cluster {
       this.#touch(node.id);
     }
     for (const service of state.services) {
-      // The names of tasks contain the name of the service.
+      // Task names include the service name.
       if (this.services.get(service.id)?.name !== service.name) {
         for (const task of this.tasksOf(service.id)) this.#touch(task.node);
       }
@@ -60,7 +60,7 @@ export class Cluster {
     this.isLoaded = true;
   }
 
-  /** Applies the event `usage`. */
+  /** Applies a `usage` event. */
   applyUsage(usage) {
     this.#version++;
     this.hasUsage = true;
@@ -82,27 +82,27 @@ export class Cluster {
     }
   }
 
-  /** Gets the tasks on a node. Without an id: the tasks that have no node. */
+  /** Gets a node's tasks, or unassigned tasks if no ID is given. */
   tasksOn(node = '') {
     return [...this.#byNode.get(node)?.values() ?? []];
   }
 
-  /** Gets the tasks of a service. Without an id: the tasks that have no service. */
+  /** Gets a service's tasks, or standalone tasks if no ID is given. */
   tasksOf(service = '') {
     return [...this.#byService.get(service)?.values() ?? []];
   }
 
-  /** Gets the last use of a node or service: `{cpus, memoryBytes}`, or undefined. */
+  /** Gets the latest usage for a node or service: `{cpus, memoryBytes}`, or undefined. */
   usageOf(id) {
     return this.#usage.get(id)?.at(-1);
   }
 
-  /** Gets the use of a node or service since the page was opened, oldest first. */
+  /** Gets node or service usage since the page was opened, oldest first. */
   usageHistoryOf(id) {
     return this.#usage.get(id) ?? [];
   }
 
-  /** Gets a number that changes when the node, its tasks or its use change. */
+  /** Gets a number that changes whenever the node, its tasks or its usage do. */
   versionOf(id) {
     return this.#versions.get(id) ?? 0;
   }

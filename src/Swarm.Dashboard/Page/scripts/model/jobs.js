@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Describes jobs, their errors, their numbers and their schedules in words.
+// Display text for jobs and their errors, statistics and schedules.
 
 import '../../cronstrue/cronstrue.js';
 import { count, number, span } from '../format.js';
@@ -17,10 +17,10 @@ const outcomes = {
   released: ['idle', 'interrupted or deferred'],
 };
 
-/** The times that reports cover. */
+/** Report time ranges. */
 export const ranges = { hour: 'the last hour', day: 'the last 24 hours', month: 'the last 30 days' };
 
-/** What slows a host down, and what to do. */
+/** Host overload causes and remedies. */
 export const overloads = {
   threadPool: 'its thread pool is blocked. Use await instead of Result, Wait and Sleep',
   cpu: 'it lacks CPU time. Run less work at the same time, or add CPUs or hosts',
@@ -28,7 +28,7 @@ export const overloads = {
   disk: 'its disk is slow. Check the disk, and what else writes to it',
 };
 
-/** Gets the name of work from its id. */
+/** Extracts the name from a work ID. */
 export const nameOf = (work) => work.slice(work.indexOf('/') + 1) || 'locks';
 
 /** Describes the state of a job, or the outcome of an attempt. */
@@ -37,13 +37,13 @@ export function outcomeOf(name) {
   return { kind, text };
 }
 
-/** Divides an error into the innermost exception, which is usually the cause, and the ones around it. */
+/** Splits an error into the innermost exception, usually the root cause, and its wrappers. */
 export function splitError(error = '') {
   const parts = error.split(' ---> ');
   return { cause: parts.pop(), outer: parts.join(' → ') };
 }
 
-/** Describes the rule of a schedule: "At 03:30, Monday through Friday (Europe/Vienna)". */
+/** Describes a cron expression: "At 03:30, Monday through Friday (Europe/Vienna)". */
 export function ruleText({ expression, timeZone, dialect }) {
   const rule = expression.trim();
   if (rule.startsWith('@every ')) return `Every ${rule.slice(7).trim().replace(/([a-z]+)/g, (unit) => ` ${unit === 'm' ? 'min' : unit} `).trim()}`;
@@ -59,7 +59,7 @@ export function ruleText({ expression, timeZone, dialect }) {
   }
 }
 
-/** Adds up periods. Values that are 0 are missing in them. */
+/** Sums periods, which omit zero values. */
 export function sum(periods) {
   const total = { succeeded: 0, failed: 0, retried: 0, attempts: 0, waitedMs: 0, durationMs: 0 };
   const largest = { waiting: 0, maxDurationMs: 0 };
@@ -71,8 +71,8 @@ export function sum(periods) {
 }
 
 /**
- * Joins the periods of a report to the bars of a chart.
- * @returns {{step: number, bars: object[]}} The time of a bar in milliseconds, and the bars. One that is not completely known has only `at`.
+ * Buckets a report's periods into chart bars.
+ * @returns {{step: number, bars: object[]}} Milliseconds per bar, and the bars. A bar with incomplete data has only `at`.
  */
 export function toBars({ from, now, stepMs, periods }) {
   const start = new Date(from).getTime();
@@ -87,7 +87,7 @@ export function toBars({ from, now, stepMs, periods }) {
   return { step: size * stepMs, bars };
 }
 
-/** Describes one or all kinds in two sentences. */
+/** Summarizes one or all job kinds in two sentences. */
 export function summarizeJobs(report, range, kinds) {
   const { succeeded, failed } = sum(report.periods);
   const isComplete = new Date(report.periods[0]?.at) <= new Date(report.from);

@@ -12,12 +12,12 @@ export class LogLines {
   lines = [];
 
   /**
-   * Adds a line. Lines with the same time keep the order in which they arrived.
+   * Adds a line. Lines with equal timestamps keep their arrival order.
    * @returns {{next: object?, dropped: object?}} The line after the new one, and the oldest line if it was removed.
    */
   add(line) {
     const { lines } = this;
-    // A line without a time belongs after the last one.
+    // A line without a timestamp goes last.
     line.at = line.time ? Date.parse(line.time) : lines.at(-1)?.at ?? 0;
     let from = 0;
     let to = lines.length;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Selects the tabs by what the cluster has.
+// Chooses tabs based on the features in use.
 
 const ofContainers = [['', 'Cluster', 'cluster'], ['stacks', 'Stacks', 'stacks'], ['services', 'Services', 'services'], ['nodes', 'Nodes', 'nodes']];
 const maxMainTabs = 4;
@@ -8,7 +8,7 @@ const maxMainTabs = 4;
 export const isApplication = (cluster, features) =>
   Boolean(features.queues || features.keys) && [...cluster.services.values()].every((service) => service.isInProcess);
 
-/** Gets the pages about work, as lists of their name, their title and their icon. */
+/** Gets the work pages as [name, title, icon] tuples. */
 export const workTabs = ({ queues, schedules, keys }, first) => [
   [first, 'Overview', 'cluster'],
   queues && ['queues', 'Queues', 'services'],
@@ -18,7 +18,7 @@ export const workTabs = ({ queues, schedules, keys }, first) => [
   ['hosts', 'Hosts', 'nodes'],
 ].filter(Boolean);
 
-/** Gets the tabs that each window shows, and the others. */
+/** Gets the always-visible tabs and the overflow tabs. */
 export function findTabs(cluster, features) {
   const objects = [['networks', 'Networks'], ['secrets', 'Secrets'], ['volumes', 'Volumes']];
   const sandboxes = features.sandboxes && ['sandboxes', 'Sandboxes'];

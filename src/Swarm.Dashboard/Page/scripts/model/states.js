@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Describes states in words. The kind selects the colour and the form: "good", "busy" (changes soon), "bad" (needs attention) or "idle".
+// State labels. The kind determines color and shape: "good", "busy" (transient), "bad" (needs attention) or "idle".
 
 const taskStates = {
   new: ['busy', 'new'],
@@ -30,13 +30,13 @@ export function taskState(task) {
     : { kind, text };
 }
 
-// A task keeps the number of restarts before it. After 10 minutes, they no longer matter.
+// A task inherits the restart count, which stops mattering after 10 minutes.
 const isHealthy = (task) => task.state === 'running' && Date.now() - new Date(task.since) >= healthyTime;
 
 const calmConditions = new Set(['running', 'completed', 'stopping']);
 const usualStartTime = 10_000;
 
-/** Returns whether a slot needs an explanation. During an update, many tasks start, and each needs only some seconds. */
+/** Returns whether a slot needs an explanation. An update starts many tasks, each taking only a few seconds. */
 export const needsExplanation = (slot) => !calmConditions.has(slot.condition) && !startsAsUsual(slot);
 
 const startsAsUsual = (slot) => (slot.condition === 'waiting' || slot.condition === 'starting')
@@ -44,13 +44,13 @@ const startsAsUsual = (slot) => (slot.condition === 'waiting' || slot.condition 
 
 const day = 24 * 3_600_000;
 
-/** Finds the failures of the last day in slots that work again, newest first. The explanations of the other slots contain their failures. */
+/** Finds the past day's failures in recovered slots, newest first. Other slots list failures in their explanations. */
 export const findRecentFailures = (slots) => slots.filter((slot) => !needsExplanation(slot))
   .flatMap(({ name, attempts }) => attempts.map((attempt) => ({ ...attempt, name })))
   .filter((attempt) => attempt.hasFailed && Date.now() - new Date(attempt.at) < day)
   .sort((a, b) => new Date(b.at) - new Date(a.at));
 
-/** Returns whether a service is a batch job: its tasks end. */
+/** Returns whether a service is a batch job, whose tasks run to completion. */
 export const isBatchJob = (service) => service.mode.endsWith('-job');
 
 /** Describes a service. */
@@ -72,7 +72,7 @@ export function serviceState(service) {
   }
 }
 
-/** Finds the task that was restarted most often, if its service restarts again and again. */
+/** Finds the most-restarted task if the service is crash-looping. */
 export function findCrashLoop(tasks) {
   const [worst] = tasks.filter((task) => task.restarts >= crashLoop && taskState(task).kind === 'bad').sort((a, b) => b.restarts - a.restarts);
   return worst;

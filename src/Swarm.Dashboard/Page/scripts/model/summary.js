@@ -3,7 +3,7 @@ import { byName, number } from '../format.js';
 import { findCrashLoop, isBatchJob, nodeState, serviceState, taskState } from './states.js';
 import { findWorkNotices } from './work.js';
 
-/** Describes a service together with its tasks. While a task is restarted again and again, most of the time it runs. */
+/** Gets a service's health, including its tasks: a crash-looping task is running most of the time. */
 export function healthOf(cluster, service) {
   const state = serviceState(service);
   return state.kind !== 'bad' && findCrashLoop(cluster.tasksOf(service.id)) ? { kind: 'bad', text: 'restarts again and again' } : state;
@@ -31,14 +31,14 @@ export function summarize(cluster) {
 }
 
 /**
- * Finds the nodes, services and work that need attention, or that change now.
+ * Finds nodes, services and work that need attention or are changing.
  * @returns {{kind: string, type: string, id: string, name: string, text: string}[]} Problems first.
  */
 export function findNotices(cluster, work = {}) {
   const notices = findWorkNotices(work);
   for (const node of cluster.nodes.values()) {
     const state = nodeState(node);
-    // An operator has paused or drained an idle node.
+    // An idle node is one an operator paused or drained.
     if (state.kind !== 'idle' && (state.kind !== 'good' || node.problem)) {
       notices.push({ kind: state.kind === 'bad' ? 'bad' : 'busy', type: 'nodes', id: node.id, name: node.name, text: describe(cluster, node) });
     }
@@ -49,7 +49,7 @@ export function findNotices(cluster, work = {}) {
     const tasks = cluster.tasksOf(service.id);
     const worst = findCrashLoop(tasks);
     if (state.kind === 'bad' || worst || service.phase === 'canary' || (service.phase === 'converging' && service.reason)) {
-      // Tasks that fail need somebody. Other tasks may only wait.
+      // Failing tasks need attention; others may just be waiting.
       const isBad = state.kind === 'bad' || tasks.some((task) => taskState(task).kind === 'bad');
       const restarts = worst && `restarted ${number(worst.restarts)} times`;
       const text = !worst ? service.reason ?? state.text
@@ -71,10 +71,10 @@ function describe(cluster, node) {
 
 const severities = { bad: 0, busy: 1, good: 2, idle: 3 };
 
-/** Orders states: problems first. */
+/** Sort key that puts problems first. */
 export const severityOf = (state) => severities[state.kind];
 
-/** Finds the stacks. A stack has the state of its worst service. The tasks of batch jobs do not count, because they end. */
+/** Finds the stacks. Each takes its worst service's state. Batch job tasks aren't counted, because they run to completion. */
 export function findStacks(cluster) {
   const members = [...cluster.services.values()].filter((service) => service.stack).sort((a, b) => byName(a.name, b.name));
   return [...Map.groupBy(members, (service) => service.stack)].map(([name, services]) => {
@@ -85,23 +85,23 @@ export function findStacks(cluster) {
   }).sort((a, b) => byName(a.name, b.name));
 }
 
-/** Adds up the last use of nodes or services. Undefined if the use of all of them is unknown. */
+/** Sums the latest usage of nodes or services. Undefined if none has usage data. */
 export function sumUsage(cluster, objects) {
   const known = objects.map((object) => cluster.usageOf(object.id)).filter(Boolean);
   const sum = (value) => known.reduce((total, usage) => total + usage[value], 0);
   return known.length > 0 ? { cpus: sum('cpus'), memoryBytes: sum('memoryBytes') } : undefined;
 }
 
-/** Puts items with the same key together, in the order of their first item. An item without a key stays alone. */
+/** Groups items by key, in first-seen order. Items without a key get their own group. */
 export const groupEqual = (items, keyOf) => [...Map.groupBy(items, (item) => keyOf(item) || item).values()];
 
-/** Gets the time that a chart shows, in milliseconds: a round time that contains all measurements, at most a day. */
+/** Gets a chart's time range in milliseconds: a round duration covering all samples, up to a day. */
 export function chartTime(points, now) {
   const minutes = points.length > 0 ? (new Date(now) - new Date(points[0].at)) / 60_000 : 0;
   return ([10, 20, 30, 60, 120, 240, 480, 720].find((limit) => minutes <= limit) ?? 1440) * 60_000;
 }
 
-/** Divides measurements where some are missing, so that a chart does not connect them. */
+/** Splits samples at gaps so the chart doesn't draw across them. */
 export function splitAtGaps(points, step) {
   const parts = [];
   points.forEach((point, i) => i > 0 && new Date(point.at) - new Date(points[i - 1].at) <= step ? parts.at(-1).push(point) : parts.push([point]));

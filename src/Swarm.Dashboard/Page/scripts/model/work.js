@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The states and actions of job kinds, keyed work, leader-only work and locks. Values that are 0 are missing in their rows.
+// States and actions for job kinds, keyed work, leader-only work and locks. Rows omit zero values.
 
 import { count } from '../format.js';
 
@@ -11,20 +11,20 @@ export function workState({ kind, hosts, waiting, running, failed, retrying, isP
   if (retrying) return { kind: 'busy', text: `${count(retrying, 'job')} in retries` };
   if (isPaused) return { kind: 'idle', text: 'paused' };
   if (isQueuePaused) return { kind: 'idle', text: 'queue paused' };
-  // A key that fails waits for its restart.
+  // A failed key waits to be restarted.
   if (waiting && kind === 'keyed') return { kind: 'busy', text: `${count(waiting, 'key')} without an owner` };
   if (waiting && kind === 'leaderOnly') return { kind: 'busy', text: 'waits for its start' };
   return running || waiting ? { kind: 'good', text: 'active' } : { kind: 'idle', text: 'idle' };
 }
 
-/** Finds the work that needs attention, in the response of the API. */
+/** Finds work that needs attention in an API response. */
 export function findWorkNotices({ data = [], error }) {
   if (error) return [{ kind: 'busy', type: 'work', id: '', name: 'Work', text: `its state is not known: ${error.message}` }];
   return data.map((work) => ({ ...workState(work), type: 'work', id: work.id, name: work.name }))
     .filter(({ kind }) => kind === 'bad' || kind === 'busy');
 }
 
-/** Gets the actions of a claim, as pairs of their kind and their title. */
+/** Gets a claim's actions as [kind, title] pairs. */
 export function claimActions({ kind }, { state, notBefore, isStopping }) {
   const isOpen = state === 'waiting' || state === 'running';
   return [

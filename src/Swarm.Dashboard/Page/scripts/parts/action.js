@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The dialog of a change. It shows what will happen before the user confirms it.
+// Confirmation dialog that previews the effects of a change.
 
 import { post } from '../api.js';
 import { pollAgain } from '../details.js';
@@ -19,8 +19,8 @@ let current = null;
 /**
  * Opens the dialog.
  * @param {{kind: string, id: string, revision?: number, key?: string}} request The change.
- * @param {string} title The title until the server has described the change.
- * @param {string} value The first value of the field, for a change that needs one.
+ * @param {string} title The title shown until the server's preview arrives.
+ * @param {string} value The initial field value, if the change takes one.
  */
 export function openAction(request, title, value = '') {
   const dialog = document.getElementById('dialog');
@@ -36,7 +36,7 @@ export function openAction(request, title, value = '') {
   preview(current);
 }
 
-/** Draws a button that opens the dialog. `label` says more than `title`, for screen readers. */
+/** Renders a button that opens the dialog. `label` is a fuller `title` for screen readers. */
 export const actionButton = (title, request, label) =>
   h('button', { type: 'button', 'aria-label': label, onclick: () => openAction(request, `${title}?`) }, title);
 
@@ -52,7 +52,7 @@ async function preview(action) {
     Object.assign(action, { preview: result, isBusy: false });
   } catch (error) {
     if (number !== action.number) return;
-    // Most often, nothing would change. That is no error before the user has entered a value.
+    // Usually this means a no-op, which isn't an error until the user enters a value.
     Object.assign(action, error.status === 409 ? { hint: error.message } : { hint: '', error: error.message }, { isBusy: false });
   }
   draw();
@@ -71,7 +71,7 @@ async function confirm(action) {
   } catch (error) {
     if (number !== action.number) return;
     Object.assign(action, { error: error.message, isBusy: false });
-    // The object has changed. So its effects can be different now.
+    // The object has changed, so the preview may be stale.
     if (error.status === 409) await preview(action);
     else draw();
   }

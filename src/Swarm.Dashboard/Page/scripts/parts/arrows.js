@@ -3,7 +3,7 @@
 const steps = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
 const sidewaysCost = 4;
 
-/** Moves the focus between the links of an element with the arrow keys, by their position on the screen. */
+/** Moves focus between an element's links with the arrow keys, based on screen position. */
 export function moveByArrows(event) {
   const step = steps[event.key];
   if (!step || event.altKey || event.ctrlKey || event.metaKey || event.target.tagName !== 'A') return;

@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { h } from '../dom.js';
 import { to } from '../router.js';
 
-// A restart only increases a counter.
+// A restart only increments a counter.
 const restartSetting = 'task.force_update';
 const actions = { rolledBack: 'rolled back' };
 
@@ -12,7 +12,7 @@ export const settingList = (settings) => h('dl', { class: 'changes' }, settings.
   h('dt', { title: name }, label), h('dd', { class: 'mono' }, value || '(empty)'),
 ]));
 
-/** Shows the differences between two settings of a service. */
+/** Shows a diff of service settings. */
 export const changeList = (changes) => h('dl', { class: 'changes' }, changes.map(({ name, label, before, after }) => [
   h('dt', { title: name }, label),
   h('dd', { class: 'mono' },
@@ -21,10 +21,10 @@ export const changeList = (changes) => h('dl', { class: 'changes' }, changes.map
     after !== undefined && h('ins', null, h('span', { class: 'hidden-text' }, 'after: '), after || '(empty)')),
 ]));
 
-/** Leaves out the counter of restarts. */
+/** Omits the restart counter. */
 export const withoutRestart = (changes) => changes.filter((change) => change.name !== restartSetting);
 
-/** Shows what somebody did: "changed service web". An object that still exists is a link. */
+/** Shows a user action ("changed service web"), linking to the object if it still exists. */
 export function deed({ action, kind, objectId, name, changes }) {
   const exists = app.cluster.services.has(objectId) || app.cluster.nodes.has(objectId);
   const verb = changes.length > 0 && withoutRestart(changes).length === 0 ? 'restarted' : actions[action] ?? action;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The charts of queues: ended jobs, the backlog and times. All times are in the time zone of the reader.
+// Queue charts: finished jobs, backlog and timings. Times are in the viewer's time zone.
 
 import { h } from '../dom.js';
 import { count, duration, moment, number, span } from '../format.js';
@@ -13,7 +13,7 @@ const minHeight = 2.5;
 
 const mean = (bar, name) => bar.attempts ? bar[name] / bar.attempts : 0;
 
-/** Draws the charts of a report. */
+/** Renders a report's charts. */
 export function charts(report, { hasTimes } = {}) {
   const { step, bars } = toBars(report);
   const total = sum(report.periods);

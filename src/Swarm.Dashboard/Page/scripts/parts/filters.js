@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// A form whose values become a part of the address. So a filtered list can be shared, and the back button works.
+// A form that keeps its values in the URL, so filtered lists can be shared and the back button works.
 
 import { h } from '../dom.js';
 import { changeQuery } from './jobs.js';
 
-// What the user has typed, until the address changes.
+// Draft input, kept until the URL changes.
 let draft = { address: '', values: {} };
 
 const toLocal = (milliseconds) => {
@@ -13,9 +13,9 @@ const toLocal = (milliseconds) => {
 };
 
 /**
- * Draws the form.
- * @param {{name: string, label: string, isTime?: boolean}[]} fields The fields. In the address, a time is a number of milliseconds.
- * @param {Object<string, string>} query The values of the address.
+ * Renders the form.
+ * @param {{name: string, label: string, isTime?: boolean}[]} fields The fields. Times appear in the URL as milliseconds.
+ * @param {Object<string, string>} query The query parameters.
  */
 export function filters(fields, query) {
   if (draft.address !== location.hash) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds job kinds, schedules, jobs, keys, nodes, stacks, services and tasks by a part of their name or id. The key / selects the field.
+// Searches job kinds, schedules, jobs, keys, nodes, stacks, services and tasks by partial name or ID. Pressing / focuses the box.
 
 import { app } from '../app.js';
 import { details, fromLeader } from '../details.js';
@@ -16,12 +16,12 @@ const minWords = 2;
 // A job id has a kind of up to 63 characters, a colon, and a key of up to 256.
 const maxText = 320;
 
-// The leader reads all ids for a search. So it gets the text only after a pause in typing.
+// Debounce typing, because each search makes the leader scan every ID.
 const typingDelay = 250;
 
 const view = { text: '', sent: '', timer: 0, searches: 0, selected: 0, isOpen: false, opensFirst: false };
 
-/** Draws the field with its results. */
+/** Renders the search box and results. */
 export function findField() {
   const words = view.text.trim().toLowerCase();
   const remote = view.isOpen ? findOnLeader() : { results: [] };
@@ -32,7 +32,7 @@ export function findField() {
     location.hash = result.address;
   };
 
-  // The user has pressed Enter before the results were there.
+  // The user pressed Enter before the results arrived.
   if (view.opensFirst && !remote.isWaiting) {
     view.opensFirst = false;
     if (results.length > 0) open(results[0]);
@@ -62,14 +62,14 @@ export function findField() {
     }),
     h('ul', { id: 'found', role: 'listbox', 'aria-label': 'Results', hidden: results.length === 0 }, results.map((result, i) => h('li', {
       key: result.address, id: `found-${i}`, role: 'option', 'aria-selected': String(i === selected),
-      // The field must keep the focus until the click has arrived.
+      // Keep focus in the box until the click fires.
       onpointerdown: (event) => event.preventDefault(), onclick: () => open(result),
     }, h('bdi', null, result.name), h('span', { class: 'muted small' }, result.kind)))),
     h('p', { class: 'nothing', role: 'status', hidden: !view.isOpen || words.length < minWords || results.length > 0 },
       remote.isWaiting ? 'Searching…' : remote.error ? `Jobs, keys and schedules were not searched: ${remote.error.message}` : 'Nothing has this name.'));
 }
 
-/** Selects the field when the user presses /. */
+/** Focuses the search box when the user presses /. */
 export function listenForSlash() {
   document.addEventListener('keydown', (event) => {
     if (event.key !== '/' || event.ctrlKey || event.altKey || event.metaKey || event.target.closest('input, textarea, select, .terminal, dialog')) return;

@@ -15,10 +15,10 @@ const shapes = {
   warning: ['M12 4L2.5 20h19z', 'M12 10v4.5', 'M12 17.5h.01'],
 };
 
-/** Draws an icon. It has no text, so the element around it needs one. */
+/** Renders an icon. It has no label, so its parent needs one. */
 export const icon = (name) => h('svg', { class: 'icon', viewBox: '0 0 24 24', 'aria-hidden': 'true' }, shapes[name].map((d) => h('path', { d })));
 
-/** Draws the sign of Swarm: three nodes in a hexagon. */
+/** Renders the Swarm logo: three nodes in a hexagon. */
 export const logo = () => h('svg', { viewBox: '0 0 24 24', 'aria-hidden': 'true' },
   h('path', { d: 'M12 1l9.5 5.5v11L12 23l-9.5-5.5v-11z' }),
   h('path', { d: 'M12 5.2a2.2 2.2 0 1 1 0 4.4a2.2 2.2 0 0 1 0-4.4zM7.4 12.6a2.2 2.2 0 1 1 0 4.4a2.2 2.2 0 0 1 0-4.4zM16.6 12.6a2.2 2.2 0 1 1 0 4.4a2.2 2.2 0 0 1 0-4.4z' }));

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Small parts that the pages about work share.
+// Small components shared by the work pages.
 
 import { app } from '../app.js';
 import { h } from '../dom.js';
@@ -10,10 +10,10 @@ import { actionButton } from './action.js';
 import { empty, stateOf, when } from './basics.js';
 import { table } from './table.js';
 
-/** Creates the address of a job. `added` tells apart the jobs that had the same id. */
+/** Builds a job's URL. `added` distinguishes jobs that reused an ID. */
 export const toJob = (work, key, added) => withQuery(to('job', work, key), { added });
 
-/** Shows a text of the application. It can be long, and it cannot change the direction of its neighbours. */
+/** Shows application-supplied text, which may be long, without affecting the surrounding text direction. */
 export const foreign = (text) => text && h('bdi', { class: 'long' }, text);
 
 /** Shows a link to work. */
@@ -25,14 +25,14 @@ export const jobLink = (work, key, added) => h('a', { class: 'mono', href: toJob
 /** Shows a link to a host, if it still exists. */
 export const hostLink = (id) => id && h('a', { href: to('nodes', id) }, app.cluster.nodes.get(id)?.name ?? id);
 
-/** Shows a time in the time zone of the reader. */
+/** Shows a time in the viewer's time zone. */
 export const timeOf = (time) => time
   && h('time', { class: 'nowrap', datetime: new Date(time).toISOString(), title: new Date(time) > Date.now() ? until(time) : ago(time) }, moment(time));
 
-/** Shows how long it is until a time. */
+/** Shows the time remaining. */
 export const future = (time) => time && h('time', { class: 'nowrap', datetime: time, title: dateTime(time) }, new Date(time) > Date.now() ? until(time) : 'now');
 
-/** Describes a column with a number. */
+/** Defines a numeric column. */
 export const amount = (title, name, address) => ({
   title, number: true, descending: true, sort: (row) => row[name] ?? 0,
   cell: (row) => address && row[name] ? h('a', { href: address(row), 'aria-label': `${title}: ${number(row[name])}` }, number(row[name])) : number(row[name] ?? 0),
@@ -46,30 +46,30 @@ export function errorOf(error, address) {
     outer && h('span', { class: 'muted small' }, 'in ', foreign(outer)));
 }
 
-/** Shows a panel with a title, and perhaps a link or a control beside it. */
+/** Shows a panel with an optional link or control beside its title. */
 export const section = (title, beside, ...content) => h('section', { class: 'panel work', key: title, 'aria-label': title },
   h('header', null, h('h2', null, title), beside), content);
 
-/** Gets the selected time of the reports. */
+/** Gets the selected report range. */
 export const rangeOf = (query) => Object.hasOwn(ranges, query.range ?? '') ? query.range : 'hour';
 
-/** Shows links that select the time of the reports. */
+/** Shows the report range picker. */
 export const rangeLinks = (range) => h('nav', { class: 'segments', 'aria-label': 'Time' }, Object.keys(ranges).map((name) => h('a', {
   href: changeQuery({ range: name }), 'aria-current': name === range ? 'true' : null,
 }, name[0].toUpperCase() + name.slice(1))));
 
-/** Creates the address of this page with other values. */
+/** Builds this page's URL with updated query parameters. */
 export function changeQuery(changes) {
   const { name, parts, query } = route();
   return withQuery(to(name, ...parts), { ...query, ...changes });
 }
 
-/** Shows the links to the first and the next page of a list. */
+/** Shows links to a list's first and next pages. */
 export const pager = (query, next) => (query.page || next) && h('nav', { class: 'toolbar', key: 'pager', 'aria-label': 'Pages of the list' },
   query.page && h('a', { class: 'button', key: 'first', href: changeQuery({ page: '' }) }, 'First page'),
   next && h('a', { class: 'button', key: 'next', href: changeQuery({ page: next }), onclick: () => scrollTo(0, 0) }, 'Next page'));
 
-/** Shows jobs by their causes. A brief table has no actions, and no first time. */
+/** Shows jobs grouped by cause. A brief table omits actions and the first-seen time. */
 export function causeTable(causes, { hasKind, isBrief }) {
   if (causes.length === 0) return empty('No job has failed, and none waits for a retry.');
   const toJobs = ({ work, cause, isRetrying, count, example }) => count === 1
@@ -88,12 +88,12 @@ export function causeTable(causes, { hasKind, isBrief }) {
   ].filter(Boolean), causes.map((row) => ({ ...row, id: `${row.work} ${row.cause} ${row.isRetrying}` })));
 }
 
-/** Shows how a run of a schedule has ended, when it has started, and how long it took. */
+/** Shows a scheduled run's outcome, start time and duration. */
 export const runOf = (run) => run ? h('span', { class: 'run' },
   stateOf(outcomeOf(run.outcome)), ' ', timeOf(run.started ?? run.ended), run.started && h('span', { class: 'muted nowrap' }, `, took ${duration(run.durationMs)}`))
   : h('span', { class: 'muted' }, 'none is known');
 
-/** Shows schedules with their rules, their next times and their last runs. */
+/** Shows schedules with their cron expressions, next occurrences and last runs. */
 export const scheduleTable = (schedules, { isBrief } = {}) => table('schedules', 'Schedules', [
   { title: 'Schedule', cell: ({ id }) => h('a', { href: to('schedules', id) }, foreign(id)) },
   !isBrief && { title: 'Kind', cell: ({ work }) => workLink(work) },

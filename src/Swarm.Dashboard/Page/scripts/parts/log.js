@@ -12,10 +12,10 @@ import { lineText, sourceColour } from './logLine.js';
 const maxLines = 5_000;
 const bottomTolerance = 30;
 const retryDelay = 3_000;
-// The number of earlier lines of each task: at first, and after each click on "Earlier lines".
+// Lines of history per task: initially, then after each click on "Earlier lines".
 const tails = [200, 1_000, maxLines];
 const loadingTime = 2_000;
-// After this time, the last lines replace the shown lines.
+// Once hidden this long, the view resets to the latest lines.
 const hiddenLimit = 60_000;
 const settings = { time: true, source: true };
 
@@ -29,7 +29,7 @@ class Log {
   #arrived = [];
   #filter = '';
   #tail = 0;
-  // While earlier lines arrive, the visible lines stay at their place.
+  // Holds the scroll position while earlier lines load.
   #place = { fromEnd: 0, until: 0 };
   #status = 'Connecting…';
   #isPaused = false;
@@ -66,7 +66,7 @@ class Log {
 
   #connect() {
     this.#closeStream = openStream(`logs?${new URLSearchParams({ ...this.query, tail: tails[this.#tail] })}`, {
-      // Each connection starts with the last lines.
+      // Each connection starts by replaying the tail.
       open: () => {
         this.#arrived = [];
         this.#isNew = true;

@@ -4,7 +4,7 @@ import { split } from '../model/ansi.js';
 
 const colours = new Map();
 
-/** Shows the text of a line. If a filter is set, it marks the matches instead of the colours of the program. */
+/** Shows a line's text. With a filter, match highlights replace the program's colors. */
 export function lineText(line, words) {
   if (!words) return split(line.text).map(({ text, style }) => style ? h('span', { class: style }, text) : text);
   const parts = [];
@@ -18,7 +18,7 @@ export function lineText(line, words) {
   return parts;
 }
 
-/** Gets the colour of a task: always the same for the same name. All colours have the same contrast to the background. */
+/** Derives a stable color from a task's name. All colors have equal contrast against the background. */
 export function sourceColour(name) {
   let style = colours.get(name);
   if (!style) {

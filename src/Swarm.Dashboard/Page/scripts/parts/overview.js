@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The panels below the picture of the cluster: the load of the last day, updates, certificates, runs, changes, restarts and scaling.
+// Panels below the cluster map: the past day's load, updates, certificates, runs, changes, restarts and scaling.
 
 import { app } from '../app.js';
 import { fromLeader, polled } from '../details.js';
@@ -18,7 +18,7 @@ const tops = [0.05, 0.1, 0.25, 0.5, 1];
 const maxItems = 4;
 const warningTime = 14 * day;
 
-/** Draws all panels. */
+/** Renders all panels. */
 export function overview() {
   const known = polled('overview');
   const title = known.data ? `Load in the last ${span(chartTime(known.data.load, known.data.now))}` : 'Load';
@@ -87,7 +87,7 @@ function updates() {
   ], 'No service was updated in the last 24 hours.');
 }
 
-// A task that has crashed once runs again within seconds, and needs nobody. But it must not stay unnoticed.
+// A task that crashes once recovers by itself within seconds, but shouldn't go unnoticed.
 function restarts() {
   const recent = [...app.cluster.tasks.values()].filter((task) => task.restarts > 0 && exists(task) && Date.now() - new Date(task.since ?? 0) < day)
     .sort((a, b) => new Date(b.since) - new Date(a.since));
@@ -102,7 +102,7 @@ const owners = { root: () => 'root of the cluster', node: () => 'nodes', client:
 export const hostList = (hosts) => items(hosts, (host) => host.kind === 'http'
   ? [h('span', null, host.name), h('span', { class: 'muted' }, 'without HTTPS')] : certificate(host));
 
-// Nodes and host names get their certificates automatically, and can have short ones.
+// Node and host name certificates are issued automatically and may be short-lived.
 function certificate({ kind, name, expiresAt, problem }) {
   const left = new Date(expiresAt) - Date.now();
   const text = !expiresAt ? 'no certificate' : left < 0 ? 'expired' : `expires ${until(expiresAt)}`;

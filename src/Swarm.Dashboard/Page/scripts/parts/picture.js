@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The picture of the cluster: a card for each node, and a square for each task. Screen readers get the numbers of each node instead of the
-// squares. The pages of the nodes list the tasks.
+// The cluster map: a card per node and a square per task. Screen readers get per-node counts instead of the
+// squares; the node pages list the tasks.
 
 import { h } from '../dom.js';
 import { bytes, byName, count, percent, processors, span } from '../format.js';
@@ -16,13 +16,13 @@ const fewNodes = 6;
 const manyNodes = 24;
 const kinds = ['good', 'busy', 'bad', 'idle'];
 
-// A card stays the same until its node, its tasks or its use change.
+// A card is cached until its node, tasks or usage change.
 const cards = new WeakMap();
 const sheet = new CSSStyleSheet();
 document.adoptedStyleSheets.push(sheet);
 let highlighted = '';
 
-/** Draws the nodes in the given order. All nodes have the same kind of squares, so that their sizes can be compared. */
+/** Renders nodes in the given order, all with the same square style so their sizes are comparable. */
 export function picture(cluster, nodes) {
   const most = Math.max(0, ...nodes.map((node) => cluster.tasksOn(node.id).length));
   const size = most <= maxLarge ? 'large' : most <= maxSmall ? 'dense' : 'shares';
@@ -40,7 +40,7 @@ export function picture(cluster, nodes) {
   nodes.map((node) => cardOf(cluster, node, size)));
 }
 
-/** Shows the tasks of one service clearly, and all others pale. Without an id, all tasks are clear. */
+/** Highlights one service's tasks and dims the rest. An empty ID clears the highlight. */
 export function highlight(service) {
   if (highlighted === service) return;
   highlighted = service;
@@ -112,7 +112,7 @@ function point(cluster, event) {
   showTip(event.target, [`${cluster.nameOf(task)}: ${state}`, task.reason].filter(Boolean).join('. '));
 }
 
-// The squares are too small for a finger. There, the whole card opens its node.
+// Squares are too small to tap, so on touch the whole card opens its node.
 function open(event) {
   const task = event.pointerType === 'touch' ? null : event.target.dataset.task;
   const node = event.target.closest('[data-node]')?.dataset.node;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Explains in words why tasks do not run, and how earlier tasks ended.
+// Explains why tasks aren't running and how earlier tasks exited.
 
 import { h } from '../dom.js';
 import { count } from '../format.js';
@@ -17,7 +17,7 @@ export const slotStory = (slot) => h('li', { key: slot.name },
   attempts(slot.attempts),
   advice(slot.advice));
 
-/** Explains several slots. Slots that wait for the same reasons have one explanation. */
+/** Explains several slots, grouping those waiting for the same reasons. */
 export function slotStories(slots) {
   const groups = groupEqual(slots, (slot) =>
     slot.condition === 'waiting' && slot.attempts.length === 0 && JSON.stringify([slot.summary, slot.obstacles, slot.advice]));
@@ -32,12 +32,12 @@ const commonStory = (slots) => h('li', { key: slots[0].name },
   obstacles(slots[0].obstacles),
   advice(slots[0].advice));
 
-/** Shows why nodes cannot run a task. Nodes with the same reason are together: in a large cluster, this is often true for all nodes. */
+/** Shows why nodes cannot run a task, grouped by reason: in a large cluster, all nodes often share one. */
 export const obstacles = (list) => limited(
   [...Map.groupBy(list, (obstacle) => obstacle.text)], 'reason',
   ([text, nodes]) => h('li', { key: text }, names(nodes, 'node', ({ node }) => to('nodes', node)), `: ${text}`));
 
-/** Shows how earlier tasks ended. */
+/** Shows how earlier tasks exited. */
 export const attempts = (list) => limited(list, 'earlier task', (attempt) => h('li', { key: attempt.task },
   attempt.name ? `${attempt.name} ` : 'Earlier: ', attempt.text, attempt.count > 1 && ` (${attempt.count} times)`, attempt.at && [', ', when(attempt.at)],
   '. ', h('a', { href: to('tasks', attempt.task, 'logs') }, 'Output')));
@@ -45,7 +45,7 @@ export const attempts = (list) => limited(list, 'earlier task', (attempt) => h('
 /** Shows what to do. */
 export const advice = (text) => text && h('p', { class: 'advice' }, h('strong', null, 'What to do: '), withLogLinks(text), /[.!?]$/.test(text) ? '' : '.');
 
-// The advice is also for the command line. Here, the command for logs is a link.
+// The advice is shared with the CLI, so turn its logs command into a link.
 const withLogLinks = (text) => text.split(/with "swarmctl task logs (\w+)"/)
   .map((part, i) => i % 2 === 0 ? part : ['in ', h('a', { href: to('tasks', part, 'logs') }, 'its logs')]);
 

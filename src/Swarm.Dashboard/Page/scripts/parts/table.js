@@ -7,12 +7,12 @@ const pageSize = 100;
 const settings = new Map();
 
 /**
- * Shows rows that the user can sort. On a phone, each row is a block.
- * @param {string} name Identifies the table, so that it keeps its order.
+ * Shows a sortable table. On phones, rows become blocks.
+ * @param {string} name Identifies the table so its sort order persists.
  * @param {string} caption The name of the table for screen readers.
  * @param {{title: string, cell: (row) => any, sort?: (row) => string | number, number?: boolean, descending?: boolean}[]} columns
- * `sort` returns the value by which the rows are ordered.
- * @param {{id: string}[]} rows The rows in their usual order.
+ * `sort` returns the row's sort key.
+ * @param {{id: string}[]} rows The rows in default order.
  */
 export function table(name, caption, columns, rows) {
   const setting = settings.get(name) ?? { column: '', descending: false, shown: pageSize };

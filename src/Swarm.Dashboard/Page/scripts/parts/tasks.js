@@ -12,13 +12,13 @@ import { table } from './table.js';
  * Shows tasks as a table.
  * @param {string} name Identifies the table.
  * @param {object[]} tasks The tasks.
- * @param {Map<string, object>?} usage The use of each task by its id, if it is known.
- * @param {boolean} hasNode Whether to show the node of each task.
+ * @param {Map<string, object>?} usage Usage by task ID, if available.
+ * @param {boolean} hasNode Whether to show each task's node.
  */
 export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
   if (tasks.length === 0) return empty('There are no tasks.');
   const nodeOf = (task) => app.cluster.nodes.get(task.node);
-  // Nobody knows whether a task on a lost node stops.
+  // We can't tell whether a task on a lost node is stopping.
   const shownState = (task) => taskState(task.isStopping && nodeOf(task)?.state === 'down' ? { state: 'orphaned' } : task);
   const columns = [
     {
@@ -46,7 +46,7 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
     },
   ].filter(Boolean);
   const ordered = tasks.map((task) => [app.cluster.nameOf(task), task]).sort(([a], [b]) => byName(a, b)).map(([, task]) => task);
-  // Tasks that wait for a node for the same reason have one row.
+  // Tasks waiting for a node for the same reason share a row.
   const rows = groupEqual(ordered, (task) => !task.node && task.reason && `${task.service} ${task.state} ${task.reason}`)
     .map(([first, ...others]) => ({ ...first, others: others.length }));
   return table(name, 'Tasks', columns, rows);

@@ -7,7 +7,7 @@ import { h, render } from '../dom.js';
 const scrollbarWidth = 14;
 const minColumns = 20;
 const minRows = 5;
-// Without additional height, some fonts lose the lowest pixels of each line, and '_' is invisible.
+// Without extra height, some fonts are clipped at the bottom of each line, hiding '_'.
 const lineHeight = 1.2;
 const theme = { background: '#11161c', foreground: '#e7ebf1', cursor: '#8ab6ff', selectionBackground: '#35507a' };
 
@@ -82,7 +82,7 @@ class Shell {
     if (this.#socket?.readyState === WebSocket.OPEN) this.#socket.send(data);
   }
 
-  // Programs use the Tab key. So another key moves the focus out of the terminal.
+  // Programs use Tab, so a different shortcut moves focus out of the terminal.
   #leave(event) {
     if (event.key.toLowerCase() !== 'l' || !event.ctrlKey || !event.shiftKey) return false;
     event.preventDefault();

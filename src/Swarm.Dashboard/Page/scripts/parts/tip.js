@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// Shows a text beside the task under the pointer. The pages of nodes and tasks have the same information for the keyboard.
+// Tooltip for the hovered task. Keyboard users get the same information on the node and task pages.
 
 const distance = 10;
 
-/** Shows a text beside an element. */
+/** Shows a tooltip beside an element. */
 export function showTip(element, text) {
   const tip = document.getElementById('tip');
   tip.textContent = text;
@@ -16,7 +16,7 @@ export function showTip(element, text) {
   tip.style.top = `${top}px`;
 }
 
-/** Hides the text. */
+/** Hides the tooltip. */
 export function hideTip() {
   document.getElementById('tip').hidden = true;
 }

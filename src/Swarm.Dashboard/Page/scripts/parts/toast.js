@@ -6,7 +6,7 @@ const shownFor = 8_000;
 const messages = [];
 let last = 0;
 
-/** Shows a message for a short time. Errors stay until the user closes them. */
+/** Shows a message briefly. Errors stay until dismissed. */
 export function showMessage(text, isError = false) {
   const message = { id: ++last, text, isError };
   messages.push(message);

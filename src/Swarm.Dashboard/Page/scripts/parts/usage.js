@@ -7,7 +7,7 @@ const minCpus = 0.05; // otherwise, an idle task would fill its chart
 const width = 240;
 const height = 44;
 
-/** Shows the use of processors and memory by a node or service since the page was opened. `node` has the amounts of the machine. */
+/** Shows CPU and memory usage for a node or service since the page was opened. `node` supplies the machine's capacity. */
 export function usagePanel(cluster, id, node) {
   const history = cluster.usageHistoryOf(id);
   const now = history.at(-1);

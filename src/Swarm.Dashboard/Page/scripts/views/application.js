@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first page of an application: what its jobs do, what fails, what runs next, its keys and its hosts.
+// An application's home page: job activity, failures, upcoming runs, keys and hosts.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -23,7 +23,7 @@ const more = (name, title) => h('a', { class: 'small', href: `#/${name}` }, titl
 
 const allCauses = (page) => page?.rows.length > maxCauses ? `All ${page.rows.length}${page.next ? '+' : ''} causes` : 'All failures';
 
-/** Draws the page. */
+/** Renders the page. */
 export function applicationView(query) {
   const { features } = app;
   const range = rangeOf(query);
@@ -56,7 +56,7 @@ export function applicationView(query) {
   };
 }
 
-// The panel of failures has them, with their causes.
+// The failures panel already lists these by cause.
 const withoutFailures = (work) => app.cluster.problem ? {} : ({ ...work, data: work.data?.map((row) => ({ ...row, failed: 0 })) });
 
 const findOverloads = (hosts) => hosts.filter((host) => host.overload).map(({ node, overload }) => ({

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page of the last changes: who changed what.
+// The recent changes page: who changed what.
 
 import { polled } from '../details.js';
 import { h } from '../dom.js';
@@ -26,7 +26,7 @@ const settings = (changes) => changes.length > 0 && h('div', null,
 /** Shows changes as a table. */
 export const changeTable = (changes) => changes.length === 0 ? empty('No change is known.') : table('changes', 'Changes', columns, changes);
 
-/** Draws the page. */
+/** Renders the page. */
 export function changesView() {
   const words = filter.trim().toLowerCase();
   const matches = (change) => `${change.kind} ${change.name} ${change.author} ${change.stack ?? ''}`.toLowerCase().includes(words);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first page: what runs, what needs attention, the picture of the cluster, and its last day.
+// The home page: what is running, what needs attention, the cluster map and the past day.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -23,7 +23,7 @@ const orders = {
   memory: ['Order: memory in use', (a, b) => use(b, 'memoryBytes') - use(a, 'memoryBytes') || byName(a.name, b.name)],
 };
 
-/** Draws the page. */
+/** Renders the page. */
 export function clusterView() {
   const { cluster } = app;
   const services = [...cluster.services.values()].sort(bySeverity);

@@ -5,7 +5,7 @@ import { nameOf } from '../model/jobs.js';
 import { heading, loaded } from '../parts/basics.js';
 import { causeTable, pager } from '../parts/jobs.js';
 
-/** Draws the failed and retrying jobs of one kind or of all kinds, by their causes. */
+/** Renders failed and retrying jobs of one or all kinds, grouped by cause. */
 export function failuresView(query) {
   const title = query.work ? `Failures of ${nameOf(query.work)}` : 'Failures';
   return {

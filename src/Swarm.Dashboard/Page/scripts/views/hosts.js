@@ -13,7 +13,7 @@ import { roleOf } from './nodes.js';
 
 const maxNames = 8;
 
-/** Draws the hosts with what they run. */
+/** Renders hosts and their workloads. */
 export function hostsView() {
   return {
     title: 'Hosts',
@@ -25,7 +25,7 @@ export function hostsView() {
   };
 }
 
-/** Shows the nodes, those with problems first. `hosts` is the response about their leases. */
+/** Shows the nodes, problems first. `hosts` is the response containing their leases. */
 export function hostTable(hosts, limit) {
   const leases = new Map(hosts.error ? [] : hosts.data?.map((host) => [host.node, host]));
   const isKnown = hosts.data && !hosts.error;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The page of one job: its state, its attempts and its data.
+// The job details page: state, attempts and data.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -16,7 +16,7 @@ const priorities = { [-1]: 'low', 1: 'high' };
 
 const code = (text, label) => h('pre', { tabindex: '0', role: 'group', 'aria-label': label }, text);
 
-/** Draws the page. */
+/** Renders the page. */
 export function jobView([work, key], query) {
   const known = fromLeader('job', { work, key, added: query.added });
   const page = known.error ? null : known.data;
@@ -37,7 +37,7 @@ export function jobView([work, key], query) {
 }
 
 function words({ job, isStored, runs }) {
-  // The last word of the history about a deleted job can be an attempt, and not an end.
+  // A deleted job's last history entry may be an attempt rather than a final outcome.
   const isDeleted = !isStored && job.state !== 'succeeded' && runs[0]?.outcome !== 'cancelled';
   return h('span', { class: 'work' },
     stateOf(isDeleted ? { kind: 'idle', text: 'deleted' } : outcomeOf(job.state)),

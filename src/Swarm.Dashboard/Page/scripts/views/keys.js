@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Keyed work, leader-only work and locks. Claims can change thousands of times in a second, so the live stream does not contain them.
+// Keyed work, leader-only work and locks. Claims can change thousands of times a second, so the live stream omits them.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -24,7 +24,7 @@ const kinds = {
   lock: { title: 'locks', key: 'Lock', search: 'Find a held lock by its exact name' },
 };
 
-/** Draws the list. */
+/** Renders the list. */
 export const keysView = () => ({
   title: 'Keys',
   section: 'keys',
@@ -34,7 +34,7 @@ export const keysView = () => ({
   ],
 });
 
-/** Shows all work other than jobs, that with problems first. */
+/** Shows all work except jobs, problems first. */
 export function keyTable(all, limit) {
   const rows = all.filter((work) => work.kind !== 'job')
     .sort((a, b) => severityOf(workState(a)) - severityOf(workState(b)) || byName(a.name, b.name));
@@ -46,7 +46,7 @@ export function keyTable(all, limit) {
   ].filter(Boolean), rows.slice(0, limit));
 }
 
-/** Draws one work with a page of its claims, or with the claim of one key. */
+/** Renders a work entry with a page of its claims, or a single key's claim. */
 export function workView([id, key = ''], query) {
   const known = fromLeader('claims', { work: id, key, after: query.page });
   if (known.error?.status === 404) return { ...missing('work', path), section: 'keys' };
@@ -63,7 +63,7 @@ export function workView([id, key = ''], query) {
       loaded(known, ({ claims }) => {
         const lists = [...Map.groupBy(claims, (claim) => claim.state)];
 
-        // All lists continue after the same key, so none of them may skip one.
+        // All lists share one cursor, which must not skip keys in any of them.
         const [next] = lists.filter(([state, rows]) => rows.length === pageSize && work[state] > pageSize).map(([, rows]) => rows.at(-1).id).sort();
         return [
           claims.length === 0 && empty(key ? `"${key}" was not found.` : 'Nothing waits, runs or has failed.'),

@@ -14,7 +14,7 @@ import { missing } from './missing.js';
 import { roleOf } from './nodes.js';
 
 
-/** Draws the page of a node: its machine and its tasks, or their logs. */
+/** Renders the node page: machine details and tasks, or task logs. */
 export function nodeView([id, tab = '']) {
   const path = isApplication(app.cluster, app.features) ? { title: 'Hosts', address: '#/hosts' } : { title: 'Nodes', address: '#/nodes' };
   const node = app.cluster.nodes.get(id);

@@ -31,13 +31,13 @@ const columns = [
   { title: 'Version', sort: (node) => node.version ?? '', cell: (node) => node.version },
 ];
 
-/** Shows the role of a node. */
+/** Shows a node's role. */
 export function roleOf(node) {
   const role = node.isLeader ? badge('leader', 'accent') : node.role;
   return node.nextRole ? [role, h('span', { class: 'muted' }, ` → ${node.nextRole}`)] : role;
 }
 
-/** Draws the list of nodes. */
+/** Renders the node list. */
 export function nodesView() {
   const nodes = [...app.cluster.nodes.values()].sort((a, b) => byName(a.name, b.name));
   const managers = nodes.filter((node) => node.role === 'manager').length;

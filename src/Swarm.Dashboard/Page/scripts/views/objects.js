@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The pages of the objects that services use: networks, secrets with configs, and volumes.
+// Pages for the objects services use: networks, secrets and configs, and volumes.
 
 import { app } from '../app.js';
 import { polled } from '../details.js';
@@ -32,7 +32,7 @@ const copy = ({ nodeId, node, slots }) => h('p', null,
   app.cluster.nodes.has(nodeId) ? h('a', { href: to('nodes', nodeId) }, node) : `${node}, which has left the cluster`,
   slots.length > 0 && muted(` has the data of ${slots.join(', ')}`));
 
-// Only for a local volume, each task of a service has the volume. A group of cluster volumes gives each task one of them.
+// Only a local volume is mounted by all of a service's tasks. A cluster volume group gives each task one volume.
 const nodes = {
   title: 'Nodes',
   cell(row) {
@@ -69,13 +69,13 @@ function page(shown, remark) {
   };
 }
 
-/** Draws the list of networks. */
+/** Renders the network list. */
 export const networksView = () => page(['networks']);
 
-/** Draws the lists of secrets and configs. */
+/** Renders the secret and config lists. */
 export const secretsView = () => page(['secrets', 'configs'], 'The dashboard never shows their values.');
 
-/** Draws the list of volumes. */
+/** Renders the volume list. */
 export const volumesView = () => page(['volumes'], 'With the driver local, each node has its own data.');
 
 /** Shows the objects that belong to a stack, or that its services use. */

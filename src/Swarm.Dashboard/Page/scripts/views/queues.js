@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The list of queues and job kinds, and the page of one kind with its charts and its lists of jobs.
+// The list of queues and job kinds, and the job kind page with its charts and job lists.
 
 import { app } from '../app.js';
 import { fromLeader } from '../details.js';
@@ -33,7 +33,7 @@ const lists = {
 
 let selection = { address: '', keys: new Set() };
 
-/** Joins the rows of work with the sums of a report. Kinds with problems come first, and then the busy ones. */
+/** Joins work rows with report totals. Kinds with problems sort first, then the busiest. */
 export function findKinds(all, report) {
   const sums = new Map(report?.kinds.map((kind) => [kind.id, kind]));
   const activity = (kind) => (kind.waiting ?? 0) + (kind.total?.attempts ?? 0);
@@ -80,7 +80,7 @@ function queueTable(all) {
   ].filter(Boolean), queues);
 }
 
-/** Draws all queues and their job kinds. */
+/** Renders all queues and their job kinds. */
 export function queuesView(query) {
   const range = rangeOf(query);
   const report = fromLeader('report', { range });
@@ -95,7 +95,7 @@ export function queuesView(query) {
   };
 }
 
-/** Draws one kind. */
+/** Renders one job kind. */
 export function kindView([id, list = ''], query) {
   const range = rangeOf(query);
   const report = fromLeader('report', { work: id, range });

@@ -31,7 +31,7 @@ export function usesSandboxes() {
   return isUsed;
 }
 
-/** Draws the pools, and one page of runs and sandboxes. */
+/** Renders pools and a page of runs and sandboxes. */
 export function sandboxesView(query) {
   const known = fromLeader('sandboxes', { filter: query.filter, page: query.page });
   const page = known.error ? null : known.data;
@@ -47,7 +47,7 @@ export function sandboxesView(query) {
   };
 }
 
-/** Draws the logs of a run or a sandbox, given its task ID. */
+/** Renders the logs of a run or a sandbox, given its task ID. */
 export function sandboxLogsView([task]) {
   const { data } = details(withQuery('sandboxes', { filter: task }), '');
   const row = data?.rows.find((match) => match.task === task);

@@ -15,7 +15,7 @@ import { missing } from './missing.js';
 const path = { title: 'Schedules', address: '#/schedules' };
 const zone = `Times are in your time zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`;
 
-/** Draws one page of schedules. */
+/** Renders a page of schedules. */
 export const schedulesView = (query) => ({
   title: 'Schedules',
   section: 'schedules',
@@ -28,7 +28,7 @@ export const schedulesView = (query) => ({
   ],
 });
 
-/** Draws one schedule with its last runs. */
+/** Renders a schedule and recent runs. */
 export function scheduleView([id]) {
   const known = fromLeader('schedule', { id });
   if (known.error?.status === 404) return { ...missing('schedule', path), section: 'schedules' };

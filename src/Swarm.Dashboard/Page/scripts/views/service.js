@@ -19,7 +19,7 @@ import { missing } from './missing.js';
 const maxDecisions = 5;
 const path = { title: 'Services', address: '#/services' };
 
-/** Draws the page of a service: its tasks and problems, its logs, or its history. */
+/** Renders the service page: tasks and problems, logs, or history. */
 export function serviceView([id, tab = '']) {
   const service = app.cluster.services.get(id);
   if (!service) return missing('service', path);
@@ -86,7 +86,7 @@ function scalingPanel({ rule, problem, decisions }) {
 }
 
 function progress(service, data) {
-  // Only the summary explains the runs of batch jobs, and updates that failed. Otherwise, the numbers of the live stream are newer.
+  // Only the summary explains batch job runs and failed updates. Otherwise, prefer the live stream's fresher counts.
   const hasSummary = isBatchJob(service) || service.phase === 'paused' || service.phase === 'rolledBack';
   const text = (hasSummary && data?.summary) || progressText(service);
   const isExplained = !service.reason || text.includes(service.reason) || slotsWithProblems(data).length > 0;

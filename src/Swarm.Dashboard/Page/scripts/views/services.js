@@ -38,7 +38,7 @@ const columns = [
 /** Shows services as a table. */
 export const serviceTable = (services) => table('services', 'Services', columns, services);
 
-/** Draws the list of services. */
+/** Renders the service list. */
 export function servicesView() {
   const all = [...app.cluster.services.values()].sort((a, b) => byName(a.name, b.name));
   const words = view.filter.trim().toLowerCase();

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The list of stacks, and the page of a stack. A stack is a name in the labels of its objects.
+// The stack list and details pages. A stack is just a name in its objects' labels.
 
 import { app } from '../app.js';
 import { polled } from '../details.js';
@@ -29,7 +29,7 @@ const columns = [
   { title: 'Memory', number: true, descending: true, sort: (stack) => stack.usage?.memoryBytes ?? 0, cell: (stack) => memoryUse(stack.usage) },
 ];
 
-/** Draws the list of stacks. */
+/** Renders the stack list. */
 export function stacksView() {
   const stacks = findStacks(app.cluster);
   return {
@@ -43,7 +43,7 @@ export function stacksView() {
   };
 }
 
-/** Draws the page of a stack: its services and their objects, or its changes. Objects can stay after the last service was removed. */
+/** Renders the stack page: services and their objects, or changes. Objects can outlive the last service. */
 export function stackView([name, tab = '']) {
   const stack = findStacks(app.cluster).find((found) => found.name === name);
   return {

@@ -9,7 +9,7 @@ import { slotStory } from '../parts/stories.js';
 import { shellPanel } from '../parts/terminal.js';
 import { to, withQuery } from '../router.js';
 
-/** Draws the page of a task: why it is in its state, its logs, or a shell. The task can be an earlier task, which the live stream lacks. */
+/** Renders the task page: state explanation, logs, or a shell. Also handles earlier tasks, which the live stream omits. */
 export function taskView([id, tab = '']) {
   const { cluster } = app;
   const task = cluster.tasks.get(id);

@@ -11,7 +11,7 @@ import { removeSession } from '../session.js';
 const themes = { '': 'light', light: 'dark', dark: '' };
 const themeNames = { '': 'Colours of the browser', light: 'Light colours', dark: 'Dark colours' };
 
-/** Draws the header: the navigation, the search and the connection. */
+/** Renders the header: navigation, search and connection status. */
 export function topView(page, isReady) {
   const { value } = window.swarmTheme;
   const { main: tabs, others } = isReady ? findTabs(app.cluster, app.features) : { main: [], others: [] };
@@ -40,7 +40,7 @@ export function topView(page, isReady) {
   ];
 }
 
-/** Draws the links to the pages for which the header of a narrow window has no space. */
+/** Renders links to the pages that don't fit in a narrow header. */
 export function moreTabs(page) {
   const { others } = findTabs(app.cluster, app.features);
   return others.some(([name]) => name === page) && h('div', { class: 'narrow', key: 'more' }, subtabs('More pages', [], page, others));
