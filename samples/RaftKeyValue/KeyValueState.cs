@@ -56,7 +56,12 @@ internal sealed class KeyValueState : RaftStateMachine<Command, Reply>
     protected override void ReadSnapshot(Stream input)
     {
         _pairs = JsonSerializer.Deserialize<ImmutableDictionary<string, string>>(input)!;
-        Console.WriteLine($"Restored {_pairs.Count} keys from a snapshot.");
+
+        // Every start tests the snapshot methods on the empty state, which is not worth reporting.
+        if (!_pairs.IsEmpty)
+        {
+            Console.WriteLine($"Restored {_pairs.Count} keys from a snapshot.");
+        }
     }
 
     private static string? Add(string left, string right) =>

@@ -69,6 +69,14 @@ internal static partial class GroupLog
     [LoggerMessage(EventId = 817, Level = LogLevel.Error, Message = "Raft group {Group}: a leadership callback threw an exception")]
     public static partial void CallbackFailed(ILogger logger, string group, Exception error);
 
+    [LoggerMessage(
+        EventId = 818,
+        Level = LogLevel.Information,
+        Message = "Member {Member} of the Raft group {Group} is running alone and has opened no port, so its state is not replicated. "
+            + "To run a cluster, set RaftGroupOptions.Members"
+    )]
+    public static partial void RunningAlone(ILogger logger, ulong member, string group);
+
     [LoggerMessage(EventId = 809, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void MajorityLost(ILogger logger, string problem);
 

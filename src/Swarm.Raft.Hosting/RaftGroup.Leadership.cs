@@ -91,6 +91,10 @@ public partial class RaftGroup
         {
             await RepeatTransferAsync(node, memberId, limit.Token);
         }
+        catch (RaftException) when (Failure is { } failure)
+        {
+            throw new RaftException(DescribeFailure(failure), RaftErrorCode.Stopped, 0, failure);
+        }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw new RaftException(

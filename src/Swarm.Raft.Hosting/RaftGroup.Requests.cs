@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Hosting;
 
@@ -24,9 +25,9 @@ public partial class RaftGroup
     /// The call failed. With <see cref="RaftErrorCode.OutcomeUnknown"/> or <see cref="RaftErrorCode.Stopped"/>, the command may have been
     /// applied or may be applied later. To retry those safely, use the overload that takes a command id.
     /// </exception>
-    /// <exception cref="ArgumentException">The command is empty or too large.</exception>
+    /// <exception cref="ArgumentException">The command is empty or too large, or the state machine takes typed commands.</exception>
     public virtual Task<byte[]> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        ProposeOnceAsync(command, null, cancellationToken);
+        ProposeOnceAsync(command, null, isTyped: false, cancellationToken);
 
     /// <summary>
     /// Applies a command unless its id has already been applied, in which case the original result is returned. The call is safe to retry
@@ -38,7 +39,9 @@ public partial class RaftGroup
     /// <param name="cancellationToken">Cancels the call. The command may still be applied.</param>
     /// <returns>The state machine's result, or an empty array if it was null.</returns>
     /// <exception cref="RaftException">The call failed or timed out. Retry it with the same id.</exception>
-    /// <exception cref="ArgumentException">The command is empty or too large, or the id is empty or belongs to another command.</exception>
+    /// <exception cref="ArgumentException">
+    /// The command is empty or too large, the state machine takes typed commands, or the id is empty or belongs to another command.
+    /// </exception>
     public virtual async Task<byte[]> ProposeAsync(
         ReadOnlyMemory<byte> command,
         string commandId,
@@ -46,7 +49,7 @@ public partial class RaftGroup
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(commandId);
-        return await ProposeOnceAsync(command, commandId, cancellationToken);
+        return await ProposeOnceAsync(command, commandId, isTyped: false, cancellationToken);
     }
 
     /// <summary>Waits until this member has applied every command that was acknowledged, on any member, before this call.</summary>
@@ -98,7 +101,7 @@ public partial class RaftGroup
         return new GroupCall(deadline, caller);
     }
 
-    private async Task<byte[]> ProposeOnceAsync(ReadOnlyMemory<byte> command, string? commandId, CancellationToken stop)
+    private async Task<byte[]> ProposeOnceAsync(ReadOnlyMemory<byte> command, string? commandId, bool isTyped, CancellationToken stop)
     {
         using GroupCall call = BeginCall(stop);
         if (command.IsEmpty || command.Length > MaxCommandBytes)
@@ -106,7 +109,21 @@ public partial class RaftGroup
             throw new ArgumentException($"A command must have 1 to {MaxCommandBytes} bytes, not {command.Length}.", nameof(command));
         }
 
-        CommandId? id = commandId is null ? null : CommandId.Create(commandId, command.Span);
+        if (!isTyped && TypedCommands.IsTyped(StateMachine))
+        {
+            throw new ArgumentException(
+                $"{StateMachine.GetType()} accepts typed commands, not raw bytes. Call ProposeAsync<TResult>(command).",
+                nameof(command)
+            );
+        }
+
+        CommandId? id = null;
+        if (commandId is not null)
+        {
+            ReadOnlyMemory<byte> content = isTyped ? TypedCommands.Normalize(command) : command;
+            id = CommandId.Create(commandId, content.Span);
+        }
+
         RaftNode node = await GetNodeAsync(call);
         ulong index = node.AppliedIndex;
         SessionCommand numbered = _session.Begin(command, id, index);
@@ -129,7 +146,9 @@ public partial class RaftGroup
         {
             CommandStatus.Applied => outcome[1..],
             CommandStatus.IdConflict => throw new ArgumentException(
-                $"The command id '{commandId}' was already used for a different command. Give each command its own id.",
+                $"A command with the id '{commandId}' was already applied, but its content differs from this one. Nothing was applied now. "
+                    + "If this is the same operation, do not retry it under a new id, which would apply it twice. "
+                    + "Use a new id only for a different operation.",
                 nameof(commandId)
             ),
             CommandStatus.InvalidResult => throw new InvalidOperationException(

@@ -84,6 +84,11 @@ public partial class RaftGroup
 
         _lostQuorum = null;
         GroupLog.MemberStarted(_logger, Id, Name, Options.Directory);
+        if (Options.Members.Count == 0)
+        {
+            GroupLog.RunningAlone(_logger, Id, Name);
+        }
+
         _started.TrySetResult(_node);
     }
 

@@ -19,7 +19,8 @@ public partial class RaftGroup
     /// <exception cref="RaftException">The command was not applied, or its outcome is unknown.</exception>
     public virtual async Task<TResult> ProposeAsync<TResult>(object command, CancellationToken cancellationToken = default)
     {
-        byte[] result = await ProposeAsync(TypedCommands.Encode<TResult>(StateMachine, command), cancellationToken);
+        byte[] encoded = TypedCommands.Encode<TResult>(StateMachine, command);
+        byte[] result = await ProposeOnceAsync(encoded, null, isTyped: true, cancellationToken);
         return TypedCommands.Decode<TResult>(StateMachine, result);
     }
 
@@ -41,7 +42,9 @@ public partial class RaftGroup
         CancellationToken cancellationToken = default
     )
     {
-        byte[] result = await ProposeAsync(TypedCommands.Encode<TResult>(StateMachine, command), commandId, cancellationToken);
+        ArgumentException.ThrowIfNullOrEmpty(commandId);
+        byte[] encoded = TypedCommands.Encode<TResult>(StateMachine, command);
+        byte[] result = await ProposeOnceAsync(encoded, commandId, isTyped: true, cancellationToken);
         return TypedCommands.Decode<TResult>(StateMachine, result);
     }
 }

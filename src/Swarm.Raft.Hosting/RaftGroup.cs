@@ -3,6 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Hosting;
@@ -62,7 +63,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     public virtual IRaftStateMachine StateMachine => field ?? throw NotOverridden();
 
     /// <summary>Gets the error that stopped this member, if any. Once it is set, all calls fail.</summary>
-    public virtual Exception? Failure => _failure ?? Machine.Failure;
+    public virtual Exception? Failure => _failure ?? Machine.Failure ?? _node?.Failure;
 
     private RaftGroupOptions Options => field ?? throw NotOverridden();
 
@@ -77,7 +78,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     /// <exception cref="IOException">
     /// The port or directory is in use, the directory belongs to another member, or it is corrupt and no other members are configured.
     /// </exception>
-    /// <exception cref="InvalidOperationException">The member was already started.</exception>
+    /// <exception cref="InvalidOperationException">The member was already started, or the snapshot methods failed.</exception>
     public virtual Task StartAsync(CancellationToken cancellationToken = default)
     {
         if (_disk is not null)
@@ -85,6 +86,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             throw new InvalidOperationException($"The Raft group '{Name}' was already started. Create a new object for each start.");
         }
 
+        TypedCommands.CheckSnapshots(StateMachine);
         string directory = Path.GetFullPath(Options.Directory);
         (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
             RaftDiskOptions.Embedded(directory),

@@ -20,6 +20,7 @@ public sealed class RaftGroupBuilder
     public string Name { get; }
 
     /// <summary>Registers the group's state machine as a singleton, keyed by the group name. Constructor injection is supported.</summary>
+    /// <remarks>Startup fails if the type is also registered without a key. Read the state with <c>RaftGroup.ReadAsync</c>.</remarks>
     /// <typeparam name="T">A class that derives from <see cref="RaftStateMachine"/>, or implements <see cref="IRaftStateMachine"/> and
     /// returns only byte arrays or null from its <c>Apply</c>.</typeparam>
     /// <returns>The same builder, for chaining.</returns>
@@ -35,7 +36,22 @@ public sealed class RaftGroupBuilder
         }
 
         Services.AddKeyedSingleton<T>(Name);
-        Services.AddKeyedSingleton<IRaftStateMachine>(Name, static (services, name) => services.GetRequiredKeyedService<T>(name));
+        Services.AddKeyedSingleton<IRaftStateMachine>(Name, static (services, name) => Resolve<T>(services, name));
         return this;
+    }
+
+    private static T Resolve<T>(IServiceProvider services, object? name)
+        where T : class
+    {
+        if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(T)) == true)
+        {
+            string type = typeof(T).Name;
+            throw new InvalidOperationException(
+                $"{type} is the state machine of the Raft group '{name}', but is also registered as a service. A second instance would "
+                    + $"stay empty. Remove that registration, inject RaftGroup, and call group.ReadAsync(({type} state) => …)."
+            );
+        }
+
+        return services.GetRequiredKeyedService<T>(name);
     }
 }

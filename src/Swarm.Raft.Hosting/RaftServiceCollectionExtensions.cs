@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -63,6 +64,14 @@ public static class RaftServiceCollectionExtensions
 
     private static RaftGroup Create(IServiceProvider services, string name)
     {
+        if (services.GetServices<IConfigureOptions<RaftGroupOptions>>().Any(IsUnnamed))
+        {
+            throw new InvalidOperationException(
+                $"RaftGroupOptions were configured without a group name, so the Raft group '{name}' would ignore them. "
+                    + $"Call Configure<RaftGroupOptions>(\"{name}\", …), or ConfigureAll for settings that all groups share."
+            );
+        }
+
         IRaftStateMachine machine = services.GetKeyedService<IRaftStateMachine>(name)
             ?? throw new InvalidOperationException(
                 $"The Raft group '{name}' has no state machine. Call AddRaftGroup(\"{name}\", …).AddStateMachine<T>()."
@@ -74,6 +83,14 @@ public static class RaftServiceCollectionExtensions
             services.GetService<ILogger<RaftGroup>>()
         );
     }
+
+    private static bool IsUnnamed(IConfigureOptions<RaftGroupOptions> setup) =>
+        setup switch
+        {
+            ConfigureNamedOptions<RaftGroupOptions> direct => direct.Name is { Length: 0 },
+            ConfigureNamedOptions<RaftGroupOptions, IConfiguration> bound => bound.Name is { Length: 0 },
+            _ => setup is not IConfigureNamedOptions<RaftGroupOptions>,
+        };
 
     private static RaftGroup FindOnly(IServiceProvider services)
     {

@@ -53,6 +53,44 @@ public sealed class RaftDocumentTests
     }
 
     [Fact]
+    public async Task LeaderWorker_LosesTheLeadership_LeadsAgain()
+    {
+        const string Driver = """
+            var group = new TwoTerms();
+            using var worker = new LeaderWorker(group);
+            await worker.StartAsync(default);
+            await await Task.WhenAny(group.Finished.Task, worker.ExecuteTask!);
+            await worker.StopAsync(default);
+            // Register
+            """;
+        const string Group = """
+            sealed class TwoTerms : RaftGroup
+            {
+                public readonly TaskCompletionSource Finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                private ulong _term;
+
+                public override async Task<RaftLeadership> WaitForLeadershipAsync(CancellationToken stop = default)
+                {
+                    if (++_term > 2)
+                    {
+                        Finished.SetResult();
+                        await Task.Delay(Timeout.Infinite, stop);
+                    }
+
+                    return new RaftLeadership(_term, new CancellationToken(canceled: true));
+                }
+            }
+            """;
+        const string Worker = "sealed class LeaderWorker";
+
+        string printed = await DocumentedCode
+            .RunAsync(Hosting, Worker, ("// Register", Driver), (Worker, Group + Worker))
+            .WaitAsync(TestLimits.LongRun);
+
+        Assert.Equal("leading in term 1\nleading in term 2", printed.Trim().ReplaceLineEndings("\n"));
+    }
+
+    [Fact]
     public async Task RaftNode_OnADisk_AnswersAndReads() =>
         Assert.Equal("result 42, total 42", (await DocumentedCode.RunAsync(Document, "machine.Total")).Trim());
 

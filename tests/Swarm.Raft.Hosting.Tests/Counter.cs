@@ -25,6 +25,8 @@ internal sealed class Counter : RaftStateMachine, IRaftStateMachine
     protected override void ReadSnapshot(Stream input)
     {
         Value = new BinaryReader(input).ReadInt64();
-        Restored++;
+
+        // The startup check restores the initial state, which does not count.
+        Restored += Value == 0 ? 0 : 1;
     }
 }

@@ -56,6 +56,16 @@ public sealed class RaftGroupErrorTests : IDisposable
     }
 
     [Fact]
+    public async Task Start_WithAnUnflushedSnapshot_Fails()
+    {
+        await using var group = new RaftGroup("votes", new RaftGroupOptions { Directory = _home }, new UnflushedMachine());
+
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => group.StartAsync());
+
+        Assert.Contains("must flush", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Member_ThatLostEntries_SaysHowToReplaceIt()
     {
         await using var group = new RaftGroup("votes", new RaftGroupOptions { Directory = _home }, new ContradictingMachine(), _log);
@@ -112,6 +122,69 @@ public sealed class RaftGroupErrorTests : IDisposable
         Assert.Equal(BitConverter.GetBytes(3L), await alone.ProposeAsync(BitConverter.GetBytes(3L)).WaitAsync(TestLimits.Hang));
     }
 
+    [Fact]
+    public async Task Member_WithoutAddresses_LogsThatItRunsAlone()
+    {
+        await using var group = new RaftGroup("votes", new RaftGroupOptions { Directory = _home }, new Counter(), _log);
+        await group.StartAsync();
+        await group.ReadBarrierAsync();
+
+        Assert.Contains(_log.Events, static e => e.Id == 818);
+    }
+
+    [Fact]
+    public async Task TypedRetry_IgnoresFormatting_ButNotValues()
+    {
+        await using var group = new RaftGroup("bank", new RaftGroupOptions { Directory = _home }, new Payments());
+        await group.StartAsync();
+        Task<int> PayAsync(Dictionary<string, decimal> amounts) => group.ProposeAsync<int>(amounts, "payment");
+
+        Assert.Equal(1, await PayAsync(new() { ["a"] = 10m, ["b"] = 0.5m }));
+        Assert.Equal(1, await PayAsync(new() { ["b"] = 0.50m, ["a"] = 10.00m }));
+        ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() => PayAsync(new() { ["a"] = 100m, ["b"] = 0.5m }));
+
+        Assert.Contains("was already applied", error.Message, StringComparison.Ordinal);
+        Assert.Contains("do not retry it under a new id", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task RawBytes_ForATypedMachine_AreNotProposed()
+    {
+        await using var group = new RaftGroup("bank", new RaftGroupOptions { Directory = _home }, new Payments());
+        await group.StartAsync();
+
+        await Assert.ThrowsAsync<ArgumentException>(() => group.ProposeAsync(new byte[8]));
+        await Assert.ThrowsAsync<ArgumentException>(() => group.ProposeAsync(new byte[8], "payment"));
+
+        Assert.Equal(1, await group.ProposeAsync<int>(new Dictionary<string, decimal>(), "payment"));
+    }
+
+    [Fact]
+    public async Task Snapshot_Throws_CallersGetTheCauseBeforeTheObserverDoes()
+    {
+        var options = new RaftGroupOptions { Directory = _home };
+        options.Node.SnapshotEntries = 5;
+        options.Node.KeepEntries = 2;
+        using var resume = new ManualResetEventSlim();
+        await using var group = new RaftGroup("votes", options, new BrokenSnapshots(), _log);
+        await group.StartAsync();
+        await group.ReadBarrierAsync();
+
+        // The observer logs the loss of the leader just before it learns of the failure.
+        _log.OnLeaderUnknown = () => resume.Wait(TestLimits.Hang);
+        Exception? error = null;
+        await Eventually.TrueAsync("the member stops", async () =>
+        {
+            error = await Record.ExceptionAsync(() => group.ProposeAsync(new byte[8]));
+            return error is not null;
+        });
+        Exception? failure = group.Failure;
+        resume.Set();
+
+        Assert.NotNull(failure);
+        Assert.Same(failure, Assert.IsType<RaftException>(error).InnerException);
+    }
+
     private static async Task WaitForAsync(RaftGroup group, string text)
     {
         while (!(await ProposeAsync(group)).Message.Contains(text, StringComparison.Ordinal))
@@ -124,6 +197,15 @@ public sealed class RaftGroupErrorTests : IDisposable
         Assert.ThrowsAsync<RaftException>(() => group.ProposeAsync(new byte[8]).WaitAsync(TestLimits.Hang));
 
     // A member reports the same error if its log contradicts the log of the leader.
+    private sealed class UnflushedMachine : RaftStateMachine
+    {
+        protected override byte[] Apply(ReadOnlySpan<byte> command) => [];
+
+        protected override void WriteSnapshot(Stream output) => new StreamWriter(output).Write('0');
+
+        protected override void ReadSnapshot(Stream input) => input.ReadExactly(new byte[1]);
+    }
+
     private sealed class ContradictingMachine : RaftStateMachine
     {
         protected override byte[] Apply(ReadOnlySpan<byte> command) => throw new RaftStateException("this member lost entries");
@@ -133,8 +215,36 @@ public sealed class RaftGroupErrorTests : IDisposable
         protected override void ReadSnapshot(Stream input) { }
     }
 
+    private sealed class Payments : RaftStateMachine<Dictionary<string, decimal>, int>
+    {
+        private int _count;
+
+        protected override int Apply(Dictionary<string, decimal> command) => ++_count;
+
+        protected override void WriteSnapshot(Stream output) => output.WriteByte((byte)_count);
+
+        protected override void ReadSnapshot(Stream input) => _count = input.ReadByte();
+    }
+
+    private sealed class BrokenSnapshots : RaftStateMachine
+    {
+        private int _count;
+
+        protected override byte[] Apply(ReadOnlySpan<byte> command) => [(byte)++_count];
+
+        // The initial state has to pass the check at startup.
+        protected override Action<Stream>? CaptureSnapshot() =>
+            _count == 0 ? null : new Action<Stream>(static _ => throw new InvalidOperationException("broken snapshot"));
+
+        protected override void WriteSnapshot(Stream output) { }
+
+        protected override void ReadSnapshot(Stream input) { }
+    }
+
     private sealed class EventLog : ILogger
     {
+        public Action? OnLeaderUnknown { get; set; }
+
         public ConcurrentQueue<(int Id, string Text)> Events { get; } = new();
 
         public IDisposable? BeginScope<TState>(TState state)
@@ -148,6 +258,13 @@ public sealed class RaftGroupErrorTests : IDisposable
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => Events.Enqueue((eventId.Id, formatter(state, exception)));
+        )
+        {
+            Events.Enqueue((eventId.Id, formatter(state, exception)));
+            if (eventId.Id == 803)
+            {
+                OnLeaderUnknown?.Invoke();
+            }
+        }
     }
 }

@@ -101,6 +101,18 @@ public sealed class RaftGroupOptionsTests : IDisposable
     }
 
     [Fact]
+    public Task Host_WithUnnamedOptions_SaysToNameThem() =>
+        AssertStartFailsAsync(static b => b.Services.Configure<RaftGroupOptions>(b.Configuration), "without a group name");
+
+    [Fact]
+    public Task Host_WithUnnamedBoundOptions_SaysToNameThem() =>
+        AssertStartFailsAsync(static b => b.Services.AddOptions<RaftGroupOptions>().BindConfiguration("Raft"), "without a group name");
+
+    [Fact]
+    public Task Host_WithASecondStateMachineInstance_SaysHowToRead() =>
+        AssertStartFailsAsync(static b => b.Services.AddSingleton<Counter>(), "ReadAsync((Counter state)");
+
+    [Fact]
     public async Task Host_WithAPortInUse_SaysWhichOne()
     {
         string address = $"127.0.0.1:{TestPorts.Take()}";
@@ -126,6 +138,18 @@ public sealed class RaftGroupOptionsTests : IDisposable
 
         Assert.Equal([7], await group.ProposeAsync(new byte[] { 7 }));
         Assert.DoesNotContain(typeof(RaftGroup).GetMethods(), static m => (!m.IsVirtual || m.IsFinal) && m.DeclaringType != typeof(object));
+    }
+
+    private async Task AssertStartFailsAsync(Action<HostApplicationBuilder> mistake, string advice)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddRaftGroup("billing", o => o.Directory = _home).AddStateMachine<Counter>();
+        mistake(builder);
+        using IHost host = builder.Build();
+
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
+
+        Assert.Contains(advice, error.Message, StringComparison.Ordinal);
     }
 
     private sealed class EchoGroup : RaftGroup

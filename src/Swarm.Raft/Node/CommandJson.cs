@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -21,7 +23,13 @@ internal static class CommandJson
             UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
             NumberHandling = source.NumberHandling | JsonNumberHandling.AllowNamedFloatingPointLiterals,
             TypeInfoResolver = resolver.WithAddedModifier(RejectUndeclaredSubtypes),
-            Converters = { new UntypedValueRejecter() },
+            Converters =
+            {
+                new UntypedValueRejecter(),
+                new CheckedConverter<DateTime>(JsonMetadataServices.DateTimeConverter, RejectLocalTime),
+                new CheckedConverter<string?>(JsonMetadataServices.StringConverter, static text => RejectLoneSurrogates(text.AsSpan())),
+                new CheckedConverter<char>(JsonMetadataServices.CharConverter, static character => RejectLoneSurrogates([character])),
+            },
         };
 
     [RequiresUnreferencedCode(NeedsReflection)]
@@ -29,7 +37,8 @@ internal static class CommandJson
     internal static JsonSerializerOptions CreateReflectionOptions(JsonSerializerOptions source)
     {
         IJsonTypeInfoResolver resolver = source.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver();
-        JsonSerializerOptions options = CreateOptions(source, resolver.WithAddedModifier(RejectHiddenData));
+        resolver = resolver.WithAddedModifier(RejectHiddenData).WithAddedModifier(RejectExtraData);
+        JsonSerializerOptions options = CreateOptions(source, resolver);
         options.Converters.Add(new JsonStringEnumConverter());
         options.MakeReadOnly();
         return options;
@@ -50,8 +59,64 @@ internal static class CommandJson
         using JsonDocument after = JsonDocument.Parse(again.AsMemory());
         return JsonElement.DeepEquals(before.RootElement, after.RootElement)
             ? value
-            : throw new JsonException("The value changed. Give each property a public setter or a matching constructor parameter.");
+            : throw new JsonException(
+                "The value changed. Give each property a public setter or a matching constructor parameter. "
+                    + "For a framework type such as Stack<T>, use another type or a JsonConverter."
+            );
     }
+
+    /// <summary>Inspects types instead of values, so it finds the problem even while the state is still empty.</summary>
+    internal static void RejectPrivateSetters(Type? type, JsonSerializerOptions options, HashSet<Type> visited)
+    {
+        if (type is null || !visited.Add(type) || !options.TryGetTypeInfo(type, out JsonTypeInfo? info))
+        {
+            return;
+        }
+
+        RejectPrivateSetters(info.ElementType, options, visited);
+        foreach (JsonDerivedType derived in info.PolymorphismOptions?.DerivedTypes ?? [])
+        {
+            RejectPrivateSetters(derived.DerivedType, options, visited);
+        }
+
+        // An abstract type is read through the constructors of its subtypes.
+        foreach (JsonPropertyInfo property in info.Properties.Where(p => p.Get is not null && !type.IsAbstract))
+        {
+            if (property is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo { CanWrite: true } member })
+            {
+                throw new JsonException($"{type}.{member.Name} cannot be restored. Make its setter public, or mark it [JsonInclude].");
+            }
+
+            if (property.CustomConverter is null)
+            {
+                RejectPrivateSetters(property.PropertyType, options, visited);
+            }
+        }
+    }
+
+    private static void RejectLocalTime(DateTime value)
+    {
+        if (value.Kind == DateTimeKind.Local)
+        {
+            throw new JsonException("Each member would convert a local DateTime to its own time zone. Use UTC or DateTimeOffset.");
+        }
+    }
+
+    private static void RejectLoneSurrogates(ReadOnlySpan<char> text)
+    {
+        int index;
+        while ((index = text.IndexOfAnyInRange('\uD800', '\uDFFF')) >= 0)
+        {
+            if (Rune.DecodeFromUtf16(text[index..], out _, out int length) != OperationStatus.Done)
+            {
+                throw new JsonException("JSON cannot store a lone surrogate. Keep surrogate pairs together, or use a byte array.");
+            }
+
+            text = text[(index + length)..];
+        }
+    }
+
+    private static bool IsFrameworkType(Type? type) => type?.FullName?.StartsWith("System.", StringComparison.Ordinal) == true;
 
     private static void RejectUndeclaredSubtypes(JsonTypeInfo info)
     {
@@ -94,9 +159,52 @@ internal static class CommandJson
             };
             if (holdsData && !member.IsDefined(typeof(JsonIncludeAttribute)) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
             {
-                info.OnSerializing += _ =>
-                    throw new JsonException($"Make {info.Type}.{member.Name} public, or mark it [JsonInclude] or [JsonIgnore].");
+                string problem = IsFrameworkType(member.DeclaringType)
+                    ? $"JSON cannot store {info.Type}. Use another type or a JsonConverter."
+                    : $"Make {info.Type}.{member.Name} public, or mark it [JsonInclude] or [JsonIgnore].";
+                info.OnSerializing += _ => throw new JsonException(problem);
             }
+        }
+    }
+
+    [RequiresUnreferencedCode(NeedsReflection)]
+    private static void RejectExtraData(JsonTypeInfo info)
+    {
+        if (info.Kind is not (JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary))
+        {
+            return;
+        }
+
+        foreach (MemberInfo member in info.Type.GetMembers(BindingFlags.Instance | BindingFlags.Public))
+        {
+            bool holdsData =
+                member is FieldInfo || (member as PropertyInfo)?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true;
+            if (holdsData && !IsFrameworkType(member.DeclaringType) && !member.IsDefined(typeof(JsonIgnoreAttribute)))
+            {
+                string problem = $"JSON stores only the items of {info.Type}. Move {member.Name} to another type, or mark it [JsonIgnore].";
+                info.OnSerializing += _ => throw new JsonException(problem);
+            }
+        }
+    }
+
+    private sealed class CheckedConverter<T>(JsonConverter<T> inner, Action<T> check) : JsonConverter<T>
+    {
+        public override T? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            inner.Read(ref reader, typeToConvert, options);
+
+        public override T ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            inner.ReadAsPropertyName(ref reader, typeToConvert, options);
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options)
+        {
+            check(value);
+            inner.Write(writer, value, options);
+        }
+
+        public override void WriteAsPropertyName(Utf8JsonWriter writer, [DisallowNull] T value, JsonSerializerOptions options)
+        {
+            check(value);
+            inner.WriteAsPropertyName(writer, value, options);
         }
     }
 

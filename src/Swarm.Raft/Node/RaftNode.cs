@@ -70,6 +70,9 @@ public sealed class RaftNode : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsInstallingSnapshot => AppliedIndex < Volatile.Read(ref _incomingSnapshotIndex);
 
+    /// <summary>Gets the error that stopped this member, if any. It is set before pending calls fail and the observer is told.</summary>
+    public Exception? Failure => Inbox.IsClosed ? Inbox.Failure : null;
+
     /// <summary>Gets the index of the last entry applied to the state machine.</summary>
     public ulong AppliedIndex => Applying.AppliedIndex;
 

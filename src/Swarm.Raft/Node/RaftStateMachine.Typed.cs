@@ -59,6 +59,37 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
     /// <returns>The result for the caller that proposed the command.</returns>
     protected abstract TResult Apply(TCommand command);
 
+    /// <summary>
+    /// Writes a whole snapshot as JSON, with the same settings and checks as commands. The checks make several temporary copies of the
+    /// state, so stream a large state yourself. Thread-safe.
+    /// </summary>
+    /// <typeparam name="TState">The state type. If you use a <see cref="JsonSerializerContext"/>, it must include this type.</typeparam>
+    /// <param name="output">The snapshot stream.</param>
+    /// <param name="state">The entire state. Use a record or a tuple for several values.</param>
+    /// <exception cref="JsonException">The state does not survive a JSON round trip. Nothing was written.</exception>
+    /// <exception cref="NotSupportedException">The serializer does not support the type.</exception>
+    protected void WriteJson<TState>(Stream output, TState state)
+    {
+        ArgumentNullException.ThrowIfNull(output);
+        var type = (JsonTypeInfo<TState>)_commands.Options.GetTypeInfo(typeof(TState));
+        CommandJson.RejectPrivateSetters(typeof(TState), type.Options, []);
+        byte[] json = JsonSerializer.SerializeToUtf8Bytes(state, type);
+        _ = CommandJson.ReadLossless(json, type);
+        output.Write(json);
+    }
+
+    /// <summary>Reads a snapshot written by <see cref="WriteJson{TState}"/>. Collections get default comparers. Thread-safe.</summary>
+    /// <typeparam name="TState">The type that was written.</typeparam>
+    /// <param name="input">The snapshot stream, which is read to its end.</param>
+    /// <returns>The entire state.</returns>
+    /// <exception cref="JsonException">The snapshot does not match the type.</exception>
+    /// <exception cref="NotSupportedException">The serializer does not support the type.</exception>
+    protected TState ReadJson<TState>(Stream input)
+    {
+        ArgumentNullException.ThrowIfNull(input);
+        return JsonSerializer.Deserialize(input, (JsonTypeInfo<TState>)_commands.Options.GetTypeInfo(typeof(TState)))!;
+    }
+
     /// <inheritdoc/>
     protected sealed override byte[] Apply(ReadOnlySpan<byte> command)
     {

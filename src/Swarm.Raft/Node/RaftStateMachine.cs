@@ -20,6 +20,7 @@ public abstract class RaftStateMachine : IRaftStateMachine
     protected abstract void WriteSnapshot(Stream output);
 
     /// <summary>Replaces the entire state. Called at startup, and when this member has fallen far behind.</summary>
+    /// <remarks>At every start, <c>RaftGroup</c> first tests the snapshot methods by writing and reading the initial state.</remarks>
     /// <param name="input">The snapshot. Reads fill the buffer unless they reach the end. You may dispose the stream.</param>
     protected abstract void ReadSnapshot(Stream input);
 
@@ -48,7 +49,43 @@ public abstract class RaftStateMachine : IRaftStateMachine
     }
 
     /// <inheritdoc/>
-    void IRaftStateMachine.Restore(SnapshotMetadata snapshot, Stream content) => ReadSnapshot(new SnapshotInput(content));
+    void IRaftStateMachine.Restore(SnapshotMetadata snapshot, Stream content) => RestoreFrom(content);
+
+    /// <summary>Round-trips the initial state, so that broken snapshot code fails before the log depends on it.</summary>
+    internal void CheckSnapshots()
+    {
+        try
+        {
+            using var content = new MemoryStream();
+            using var source = new Source(CaptureSnapshot() ?? BufferSnapshot());
+            source.WriteTo(content, CancellationToken.None);
+            content.Position = 0;
+            RestoreFrom(content);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw new InvalidOperationException(
+                $"The initial state of {GetType()} failed a snapshot round trip. Check WriteSnapshot and ReadSnapshot. {e.Message}",
+                e
+            );
+        }
+    }
+
+    private void RestoreFrom(Stream content)
+    {
+        try
+        {
+            ReadSnapshot(new SnapshotInput(content));
+        }
+        catch (Exception e) when (e is EndOfStreamException or not (IOException or OperationCanceledException or OutOfMemoryException))
+        {
+            // Other I/O errors come from the storage, and carry their own advice.
+            throw new InvalidDataException(
+                $"{GetType()} cannot read its snapshot. WriteSnapshot must flush its writers and use the same format. {e.Message}",
+                e
+            );
+        }
+    }
 
     private Action<Stream> BufferSnapshot()
     {

@@ -1,13 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
 using System.ComponentModel;
+using System.Text.Json;
 
 namespace Swarm.Raft.Internal;
 
-/// <summary>Exposes the serializer of a <see cref="RaftStateMachine{TCommand, TResult}"/>. Thread-safe.</summary>
+/// <summary>Exposes the thread-safe serializer and the startup check of a <see cref="RaftStateMachine"/>.</summary>
 /// <remarks>Intended for use by other Swarm packages only.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TypedCommands
 {
+    // The length of the marker that precedes an encoded command's JSON.
+    private const int MarkerBytes = 4;
+
+    /// <summary>Returns whether a state machine takes typed commands.</summary>
+    public static bool IsTyped(IRaftStateMachine machine) => machine is ITypedStateMachine;
+
     /// <summary>Serializes a command for a caller that expects the given result type.</summary>
     /// <exception cref="ArgumentException">A type does not match, or the command does not survive a round trip.</exception>
     public static byte[] Encode<TResult>(IRaftStateMachine machine, object command)
@@ -19,6 +27,60 @@ public static class TypedCommands
     /// <summary>Deserializes the result of an applied command.</summary>
     /// <exception cref="InvalidOperationException">The result does not survive a round trip.</exception>
     public static TResult Decode<TResult>(IRaftStateMachine machine, byte[] result) => (TResult)AsTyped(machine).DecodeResult(result)!;
+
+    /// <summary>Round-trips the state of a <see cref="RaftStateMachine"/> that is not in use yet. Ignores other implementations.</summary>
+    /// <exception cref="InvalidOperationException">Writing or reading the snapshot failed.</exception>
+    public static void CheckSnapshots(IRaftStateMachine machine) => (machine as RaftStateMachine)?.CheckSnapshots();
+
+    /// <summary>
+    /// Returns an encoded command's JSON with properties sorted and trailing decimal zeros trimmed, for recognizing a retry. Its hash is
+    /// stored in the log, so the output must not change between versions.
+    /// </summary>
+    public static ReadOnlyMemory<byte> Normalize(ReadOnlyMemory<byte> command)
+    {
+        // The serializer has already enforced the application's depth limit.
+        using JsonDocument json = JsonDocument.Parse(command[MarkerBytes..], new JsonDocumentOptions { MaxDepth = int.MaxValue });
+        var output = new ArrayBufferWriter<byte>();
+        using var writer = new Utf8JsonWriter(output, new JsonWriterOptions { MaxDepth = int.MaxValue });
+        WriteNormalized(writer, json.RootElement);
+        writer.Flush();
+        return output.WrittenMemory;
+    }
+
+    private static void WriteNormalized(Utf8JsonWriter writer, JsonElement value)
+    {
+        switch (value.ValueKind)
+        {
+            case JsonValueKind.Object:
+                writer.WriteStartObject();
+                foreach (JsonProperty property in value.EnumerateObject().OrderBy(static p => p.Name, StringComparer.Ordinal))
+                {
+                    writer.WritePropertyName(property.Name);
+                    WriteNormalized(writer, property.Value);
+                }
+
+                writer.WriteEndObject();
+                break;
+            case JsonValueKind.Array:
+                writer.WriteStartArray();
+                foreach (JsonElement item in value.EnumerateArray())
+                {
+                    WriteNormalized(writer, item);
+                }
+
+                writer.WriteEndArray();
+                break;
+            case JsonValueKind.Number:
+                // Parsing could round different numbers to the same value.
+                string number = value.GetRawText();
+                bool endsInFraction = number.Contains('.', StringComparison.Ordinal) && !number.AsSpan().ContainsAny('e', 'E');
+                writer.WriteRawValue(endsInFraction ? number.TrimEnd('0').TrimEnd('.') : number);
+                break;
+            default:
+                value.WriteTo(writer);
+                break;
+        }
+    }
 
     private static ITypedStateMachine AsTyped(IRaftStateMachine machine) =>
         machine as ITypedStateMachine

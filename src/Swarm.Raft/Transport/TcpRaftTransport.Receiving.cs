@@ -9,6 +9,7 @@ namespace Swarm.Raft;
 public sealed partial class TcpRaftTransport
 {
     private readonly Dictionary<ulong, string> _rejections = [];
+    private readonly List<Socket> _handshakes = [];
     private int _connections;
 
     private void StartAccepting(Socket listener)
@@ -28,9 +29,18 @@ public sealed partial class TcpRaftTransport
             try
             {
                 Socket caller = listener.Accept();
-                bool hasRoom = Interlocked.Increment(ref _connections) <= MaxConnections;
+                int count = Interlocked.Increment(ref _connections);
+
+                // An evicted connection counts until its thread exits, so the second limit bounds the threads during a flood.
+                bool hasRoom = count <= MaxConnections || (count <= 2 * MaxConnections && TryEvictHandshake());
+                lock (_gate)
+                {
+                    _handshakes.Add(caller);
+                }
+
                 if (!hasRoom || !TryStartOnThread("receive", token => ServeAsync(caller, token)))
                 {
+                    EndHandshake(caller);
                     Interlocked.Decrement(ref _connections);
                     caller.Dispose();
                 }
@@ -52,6 +62,33 @@ public sealed partial class TcpRaftTransport
         }
     }
 
+    /// <summary>Closes the oldest unfinished handshake, so that silent connections cannot lock members out.</summary>
+    private bool TryEvictHandshake()
+    {
+        Socket oldest;
+        lock (_gate)
+        {
+            if (_handshakes.Count == 0)
+            {
+                return false;
+            }
+
+            oldest = _handshakes[0];
+            _handshakes.RemoveAt(0);
+        }
+
+        oldest.Dispose();
+        return true;
+    }
+
+    private void EndHandshake(Socket caller)
+    {
+        lock (_gate)
+        {
+            _handshakes.Remove(caller);
+        }
+    }
+
     /// <summary>Starts on a dedicated thread. Only snapshot and report connections leave it, after the handshake.</summary>
     private async Task ServeAsync(Socket caller, CancellationToken stop)
     {
@@ -66,6 +103,7 @@ public sealed partial class TcpRaftTransport
             using CancellationTokenRegistration closing = limit.Token.Register(caller.Dispose);
             using TcpPeerConnection connection = TcpPeerConnection.Accept(Options, caller);
             var hello = Hello.Decode(connection.Read(Hello.MaxBytes));
+            EndHandshake(caller);
             from = $"Member {hello.From} at {address}";
             string? rejection = GetRejection(hello);
             connection.Write(Encoding.UTF8.GetBytes(rejection ?? ""));
@@ -96,6 +134,7 @@ public sealed partial class TcpRaftTransport
         }
         finally
         {
+            EndHandshake(caller);
             caller.Dispose();
             Interlocked.Decrement(ref _connections);
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Numerics;
 using System.Text;
 using System.Text.Json.Serialization;
 
@@ -32,6 +33,38 @@ public sealed partial class TypedStateMachineTests
     }
 
     [Fact]
+    public void ValuesThatJsonWouldChange_AreRejectedWithAdvice()
+    {
+        var local = new DateTime(2026, 1, 1, 0, 0, 0, DateTimeKind.Local);
+
+        AssertRejected<DateTime?>(local, "UTC or DateTimeOffset");
+        AssertRejected<Dictionary<DateTime, int>>(new Dictionary<DateTime, int> { [local] = 1 }, "UTC or DateTimeOffset");
+        AssertRejected<string>("\U0001F600\uD83D", "lone surrogate");
+        AssertRejected<char>('\uD83D', "lone surrogate");
+        AssertRejected<PageCollection>(new PageCollection { Total = 1 }, "Move Total");
+        AssertRejected<BigInteger>(BigInteger.One, "another type or a JsonConverter");
+        AssertRejected<Stack<int>>(new Stack<int>([1, 2]), "another type or a JsonConverter");
+    }
+
+    [Fact]
+    public void JsonSnapshots_RoundTrip() =>
+        RaftStateMachineVerifier.Verify(
+            static () => new Cell<Dictionary<DateTime, (string, int)>>([]),
+            static cell => string.Join(',', cell.State),
+            new Dictionary<DateTime, (string, int)> { [DateTime.UnixEpoch] = ("\U0001F600", 1) }
+        );
+
+    [Fact]
+    public void LossyJsonSnapshots_FailTheStartupCheck()
+    {
+        var empty = new Cell<Dictionary<string, Account>>([]);
+        var filled = new Cell<GetOnly>(new GetOnly { Items = { 1 } });
+
+        Assert.Contains("Balance", Assert.Throws<InvalidOperationException>(empty.CheckSnapshots).Message, StringComparison.Ordinal);
+        Assert.Contains("changed", Assert.Throws<InvalidOperationException>(filled.CheckSnapshots).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void RawBytes_AreRefusedWithoutStoppingTheMember()
     {
         ITypedStateMachine machine = new Echo<int>();
@@ -57,19 +90,22 @@ public sealed partial class TypedStateMachineTests
     [InlineData("outside input", "not deterministic")]
     [InlineData("mutable view", "did not restore")]
     [InlineData("no reset", "previous state")]
+    [InlineData("constant", "never changed")]
+    [InlineData("throws", "Command 2 failed: boom")]
     public void Verifier_FindsEachBug(string bug, string message) =>
         Assert.Contains(message, Assert.Throws<InvalidOperationException>(() => Verify(bug)).Message, StringComparison.Ordinal);
 
     private static void Verify(string bug)
     {
         int instances = 0;
-        RaftStateMachineVerifier.Verify(() => new Sum(bug, instances++), static sum => $"{sum.Value}", 1, 2, 3);
+        RaftStateMachineVerifier.Verify(() => new Sum(bug, instances++), sum => bug == "constant" ? "" : $"{sum.Value}", 1, 2, 3);
     }
 
-    private static void AssertRejected<T>(object command)
+    private static void AssertRejected<T>(object command, string advice = "")
     {
         ITypedStateMachine machine = new Echo<T>();
-        Assert.Throws<ArgumentException>(() => machine.EncodeCommand(command, typeof(T)));
+        ArgumentException error = Assert.Throws<ArgumentException>(() => machine.EncodeCommand(command, typeof(T)));
+        Assert.Contains(advice, error.Message, StringComparison.Ordinal);
     }
 
     private static byte[] Apply(ITypedStateMachine machine, byte[] command) =>
@@ -94,6 +130,29 @@ public sealed partial class TypedStateMachineTests
         internal int Amount { get; set; }
     }
 
+    private sealed class PageCollection : List<int>
+    {
+        public int Total { get; set; }
+    }
+
+    private sealed class Account
+    {
+        public int Balance { get; private set; }
+
+        public void Deposit(int amount) => Balance += amount;
+    }
+
+    private sealed class Cell<T>(T initial) : RaftStateMachine<T, T>
+    {
+        public T State { get; private set; } = initial;
+
+        protected override T Apply(T command) => State = command;
+
+        protected override void WriteSnapshot(Stream output) => WriteJson(output, State);
+
+        protected override void ReadSnapshot(Stream input) => State = ReadJson<T>(input);
+    }
+
     [JsonSourceGenerationOptions(UseStringEnumConverter = true)]
     [JsonSerializable(typeof(Command))]
     internal sealed partial class Context : JsonSerializerContext;
@@ -116,7 +175,11 @@ public sealed partial class TypedStateMachineTests
     {
         public int Value { get; private set; }
 
-        protected override int Apply(int command) => Value += command + (bug == "outside input" ? instance : 0);
+        protected override int Apply(int command)
+        {
+            Value += command + (bug == "outside input" ? instance : 0);
+            return bug == "throws" && command == 2 ? throw new FormatException("boom") : Value;
+        }
 
         protected override void WriteSnapshot(Stream output) => output.WriteByte((byte)Value);
 

@@ -33,6 +33,29 @@ public sealed class MessageConnectionTests
         Assert.True(isElected);
     }
 
+    [Fact]
+    public async Task SilentConnections_AtTheLimit_DoNotLockAMemberOut()
+    {
+        TcpRaftTransportOptions own = TcpMember.Options(1) with { Timeout = TimeSpan.FromMinutes(10) };
+        TcpRaftTransportOptions peer = TcpMember.Options(2);
+        await using TcpMember flooded = TcpMember.StartOne(own, own, peer);
+        List<TcpClient> silent = [.. Enumerable.Range(0, 300).Select(static _ => new TcpClient())];
+        try
+        {
+            foreach (TcpClient client in silent)
+            {
+                await client.ConnectAsync(IPEndPoint.Parse(own.Listen!)).WaitAsync(TestLimits.Hang);
+            }
+
+            await using TcpMember late = TcpMember.StartOne(peer, own, peer);
+            await flooded.UntilAsync(() => flooded.Node.Leader != 0);
+        }
+        finally
+        {
+            silent.ForEach(static client => client.Dispose());
+        }
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
