@@ -114,9 +114,11 @@ public sealed class RetryTests : IAsyncDisposable
         (RaftGroup leader, RaftGroup follower) = await StartThreeAsync();
         _losesResponses = (sender, receiver) => sender == follower.Id && receiver == leader.Id;
 
+        // Shorter than the timeout of a forwarded attempt, so the caller always gives up first.
+        TimeSpan callerDeadline = TimeSpan.FromMilliseconds(300);
         await Eventually.TrueAsync("a proposal gets through", async () =>
         {
-            using var deadline = new CancellationTokenSource(TimeSpan.FromMilliseconds(300));
+            using var deadline = new CancellationTokenSource(callerDeadline);
             return await Record.ExceptionAsync(() => follower.ProposeAsync(One, "payment", deadline.Token)) is null;
         });
 
@@ -274,7 +276,11 @@ public sealed class RetryTests : IAsyncDisposable
                 if (peer.Kind == ConnectionKind.Requests && _losesResponses(peer.From, member))
                 {
                     _lost.TrySetResult();
-                    await Task.Delay(_closesConnections ? 0 : Timeout.Infinite, stop);
+                    if (!_closesConnections)
+                    {
+                        await new TaskCompletionSource().Task.WaitAsync(stop);
+                    }
+
                     return;
                 }
 
