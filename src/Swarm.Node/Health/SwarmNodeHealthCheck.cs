@@ -5,20 +5,23 @@ namespace Swarm.Hosting;
 
 /// <summary>Checks whether the node is ready to run tasks and to accept requests. Thread-safe.</summary>
 /// <remarks>
-/// Healthy: the agent has a session with a manager, and the certificate is valid. On a manager, the manager part is running and the cluster
-/// has a leader.
-/// Degraded: the node cannot run new tasks, for example because its disk is full. Or an executor does not work. Or the
-/// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
-/// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have. Or a manager is not reachable, or the cluster has
-/// two managers. Or a service that the program declares cannot be written. Or a feature reports a problem.
-/// Or a shared config or a Data Protection key cannot be used.
-/// Or the host is overloaded: its thread pool, its CPU, its garbage collector or its disk delays work.
-/// Or this manager reaches the leader only by a detour, or is installing a snapshot. Or one of the application's extensions is failing.
-/// Or the clock of a manager is wrong. Or the peers have a second cluster, which must stop.
-/// Or a single host runs in a container without a volume.
-/// Unhealthy: all other cases.
-/// Quarantined work is named in the description but does not affect the status, so that it cannot block the rollout of its fix.
-/// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
+/// <para>Healthy means that the agent has a manager session and a valid certificate. On a manager node, the manager must also be running
+/// and the cluster must have a leader. Any of the following makes the node degraded:</para>
+/// <list type="bullet">
+/// <item>It cannot run new tasks, for example because its disk is full.</item>
+/// <item>An executor, feature or application extension is failing.</item>
+/// <item>Certificate renewal failed with less than a quarter of the lifetime left.</item>
+/// <item>A cluster using <see cref="SwarmNodeOptions.Peers"/> has too few managers.</item>
+/// <item>There are exactly two managers, or a manager is unreachable or has clock skew.</item>
+/// <item>A service declared by the application cannot be saved.</item>
+/// <item>A shared config or Data Protection key is unusable.</item>
+/// <item>The thread pool, CPU, garbage collector or disk is overloaded.</item>
+/// <item>This manager can only reach the leader indirectly, or is installing a snapshot.</item>
+/// <item>The peers have formed a second cluster, which must stop.</item>
+/// <item>A single host is running in a container without a volume.</item>
+/// </list>
+/// <para>Anything else is unhealthy. The description lists every problem, and the data reports session, leader, certificate and executor
+/// state. Quarantined work is listed but does not affect the status, so that it cannot block the rollout of its fix.</para>
 /// </remarks>
 internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 {
