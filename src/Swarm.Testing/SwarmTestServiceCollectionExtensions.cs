@@ -66,7 +66,8 @@ public static class SwarmTestServiceCollectionExtensions
             services.AddSingleton(clock);
         }
 
-        var mailboxes = new ThreadPoolMailboxFactory();
+        // Tests share a process, and the load of one must not degrade the health of another.
+        var mailboxes = new ThreadPoolMailboxFactory { IgnoresProcessUsage = true };
         InMemoryHost host = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = TestCluster.Issuer }).AddHost(
             "127.0.0.1",
             mailboxes.Create("network")

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
@@ -37,6 +38,10 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     /// <inheritdoc/>
     public TimeProvider Time { get; }
 
+    /// <summary>Gets whether nodes ignore the load and memory limit of this process. For use by other Swarm packages only.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IgnoresProcessUsage { get; init; }
+
     /// <inheritdoc/>
     public Mailbox Create(string name) => new ThreadPoolMailbox(name, Time, OnUnhandled);
 
@@ -63,7 +68,8 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     public void PostCancellation(Action cancel) => Cancellations.TryPost(cancel);
 
     /// <inheritdoc/>
-    ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) => _vital is null ? null : ProcessUsage.Read(includeThreads);
+    ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) =>
+        _vital is null || IgnoresProcessUsage ? null : ProcessUsage.Read(includeThreads);
 
     private static bool HasSystemTimers(TimeProvider time)
     {
