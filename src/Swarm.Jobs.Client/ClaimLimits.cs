@@ -25,7 +25,7 @@ public static class ClaimLimits
     public const int MaxDeclaredScheduleBytes = 128 * 1024;
 
     /// <summary>The maximum number of misfires that a schedule can catch up on.</summary>
-    public const int MaxMissedTimes = 1_000;
+    public const int MaxMisfires = 1_000;
 
     /// <summary>The maximum number of concurrent jobs for a schedule that allows overlap.</summary>
     public const int MaxOverlappingRuns = 10;

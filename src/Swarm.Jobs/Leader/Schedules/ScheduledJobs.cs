@@ -109,7 +109,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public static ScheduleRule Validate(ScheduleRule? rule)
     {
         ClaimErrors.Require(
-            rule is { MaxMissed: <= ClaimLimits.MaxMissedTimes }
+            rule is { MaxMissed: <= ClaimLimits.MaxMisfires }
                 && ClaimIds.IsValidKey(rule.Expression)
                 && ClaimIds.IsValidKey(rule.TimeZone)
                 && Enum.IsDefined(rule.Dialect)

@@ -59,7 +59,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
         ClaimArguments.CheckKey(options.TimeZone);
         string? error = options switch
         {
-            { MaxMisfires: < 1 or > ClaimLimits.MaxMissedTimes } => $"set MaxMisfires from 1 to {ClaimLimits.MaxMissedTimes}",
+            { MaxMisfires: < 1 or > ClaimLimits.MaxMisfires } => $"set MaxMisfires from 1 to {ClaimLimits.MaxMisfires}",
             { Misfire: MisfirePolicy.RunAll, Overlap: OverlapPolicy.Replace } =>
                 "with RunAll, the misfires would replace each other. Use another Overlap",
             { Partition: { } partition } when !ClaimIds.IsValidKey(partition) =>
