@@ -132,6 +132,38 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task RollbackToSavepoint_DropsJobsSavedAfterIt_ButKeepsUnsavedOnes()
+    {
+        Shop db = Create<Shop>();
+        await using (IDbContextTransaction transaction = await db.Database.BeginTransactionAsync())
+        {
+            await SaveAsync(db, "before");
+            await transaction.CreateSavepointAsync("step");
+            await SaveAsync(db, "rolled back");
+            await EnqueueAsync(db, "unsaved");
+
+            await transaction.RollbackToSavepointAsync("step");
+            await db.SaveChangesAsync();
+            await transaction.CommitAsync();
+        }
+
+        await AssertRunsAsync(db, "before", "unsaved");
+    }
+
+    [Fact]
+    public async Task NonRelationalProvider_IsRejected()
+    {
+        Build(static swarm => AddOutbox<NonRelational>(swarm));
+        await using var db = new NonRelational();
+
+        await AssertRejectedAsync("needs a relational database, but NonRelational uses Documents", () => EnqueueAsync(db, "a"));
+    }
+
+    [Fact]
+    public Task ModelWithoutTheOutboxTable_IsRejected() =>
+        AssertRejectedAsync("Unmapped has no outbox table", () => EnqueueAsync(Create<Unmapped>(), "a"));
+
+    [Fact]
     public async Task TenantDatabase_WithoutARelay_IsRejected()
     {
         Build(swarm => AddOutbox<Shop>(swarm).AddDbContext<Shop>(UseFile));
@@ -336,6 +368,27 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
     private sealed class Billing(DbContextOptions<Billing> options) : DbContext(options)
     {
         protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddJobOutbox("billing_outbox");
+    }
+
+    private sealed class Unmapped(DbContextOptions<Unmapped> options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.Entity<Order>();
+    }
+
+    // IsRelational looks for a relational extension in the context's options, so empty options can stand in for a whole provider.
+    private sealed class NonRelational : DbContext, IInfrastructure<IServiceProvider>, IServiceProvider
+    {
+        public override DatabaseFacade Database => new DocumentDatabase(this);
+
+        IServiceProvider IInfrastructure<IServiceProvider>.Instance => this;
+
+        object? IServiceProvider.GetService(Type serviceType) =>
+            serviceType == typeof(IDbContextOptions) ? new DbContextOptionsBuilder().Options : null;
+    }
+
+    private sealed class DocumentDatabase(DbContext context) : DatabaseFacade(context)
+    {
+        public override string ProviderName => "Documents";
     }
 
     private sealed class Conventional(DbContextOptions<Conventional> options) : DbContext(options)
