@@ -43,7 +43,7 @@ internal sealed partial class TcpPeerConnection
             return Connect(options, to, hello, timeout, stop);
         }
 
-        IPAddress[] candidates = Dns.GetHostAddresses(name.Host);
+        IPAddress[] candidates = options.Resolve(name.Host);
         for (int i = 0; i < candidates.Length; i++)
         {
             try

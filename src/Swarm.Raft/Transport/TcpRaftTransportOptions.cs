@@ -69,7 +69,7 @@ public sealed record TcpRaftTransportOptions
     /// <summary>Gets the id of the history that the log belongs to, or 0 if the group has none.</summary>
     internal ulong History { get; init; }
 
-    /// <summary>Gets the resolver for the host name in <see cref="Listen"/>.</summary>
+    /// <summary>Gets the host name resolver for <see cref="Listen"/> and for blocking connections to peers.</summary>
     internal Func<string, IPAddress[]> Resolve { get; init; } = Dns.GetHostAddresses;
 
     /// <summary>Validates the options.</summary>
