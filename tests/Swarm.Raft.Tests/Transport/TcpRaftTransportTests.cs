@@ -40,6 +40,41 @@ public sealed class TcpRaftTransportTests
     }
 
     [Fact]
+    public async Task Snapshot_ThatOutlastsTheTimeoutButKeepsProgressing_ArrivesInOneTransfer()
+    {
+        TimeSpan timeout = TimeSpan.FromSeconds(3);
+        TcpRaftTransportOptions one = TcpMember.Options(1) with { Timeout = timeout };
+        TcpRaftTransportOptions two = TcpMember.Options(2) with { Timeout = timeout };
+
+        // Two of four members cannot elect a leader, so nothing retries a failed transfer.
+        await using TcpMember receiver = TcpMember.Join(two);
+        await using TcpMember sender = TcpMember.StartOne(one, one, two, TcpMember.Options(3), TcpMember.Options(4));
+        await Eventually.TrueAsync(() => sender.Node.Members.Voters.Count == 4 && sender.Transport.FindAddress(2) is not null);
+        var message = new RaftMessage
+        {
+            Type = MessageType.MsgSnap,
+            From = 1,
+            To = 2,
+            Term = 1000,
+            Snapshot = new SnapshotMetadata(100, 1000, sender.Node.Members),
+        };
+
+        // At one byte per tick, the state alone takes twice the timeout.
+        string state = new('x', 60);
+        using var pace = new PeriodicTimer(2 * timeout / state.Length);
+        await using var content = new ThrottledStream(pace);
+        RaftAddresses.Empty.Write(content);
+        await content.WriteAsync(Encoding.UTF8.GetBytes(state));
+        content.Position = 0;
+
+        sender.Transport.SendSnapshot(message, () => content);
+
+        await Eventually.TrueAsync(() => receiver.Restored > 0, () => string.Join('\n', sender.Problems.Concat(receiver.Problems)));
+        Assert.Equal(state, Assert.Single(receiver.Said));
+        Assert.DoesNotContain(sender.Problems, p => p.Contains("snapshot", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Connection_FromAnotherGroupOrMember_IsRejectedOnBothSidesWithTheReason()
     {
         TcpRaftTransportOptions one = TcpMember.Options(1),
@@ -188,5 +223,14 @@ public sealed class TcpRaftTransportTests
             }),
         ];
         return await await Task.WhenAny(elected);
+    }
+
+    private sealed class ThrottledStream(PeriodicTimer pace) : MemoryStream
+    {
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            await pace.WaitForNextTickAsync(cancellationToken);
+            return await base.ReadAsync(buffer[..1], cancellationToken);
+        }
     }
 }
