@@ -2,6 +2,8 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -75,12 +77,18 @@ internal sealed class OutboxDatabases(
     private static async Task<string> IdentifyTableAsync(DbContext context, CancellationToken stop)
     {
         DbConnection connection = context.Database.GetDbConnection();
-        string? connectionString = context.Database.GetConnectionString();
-        if (string.IsNullOrEmpty(connectionString))
+        string connectionString = connection.ConnectionString;
+        string database = connection.Database;
+
+        // An interceptor can supply the connection string lazily, or redirect the connection as it opens.
+        IEnumerable<IInterceptor> interceptors = context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>()?.Interceptors
+            ?? [];
+        bool mustOpen = string.IsNullOrEmpty(connectionString) || interceptors.OfType<IDbConnectionInterceptor>().Any();
+        if (mustOpen)
         {
-            // An interceptor can supply the connection string lazily.
             await context.Database.OpenConnectionAsync(stop);
             connectionString = connection.ConnectionString;
+            database = connection.Database;
             await context.Database.CloseConnectionAsync();
         }
 
@@ -93,8 +101,12 @@ internal sealed class OutboxDatabases(
             .Where(static key => !Array.Exists(IgnoredSettings, word => key.Contains(word, StringComparison.OrdinalIgnoreCase)))
             .Select(key => $"{key}={settings[key]}")
             .Order(StringComparer.Ordinal);
+
+        // ChangeDatabase need not update the connection string. A login's default database is known only while the connection is open.
+        bool isDatabaseKnown = mustOpen || settings.ContainsKey("Database") || settings.ContainsKey("Initial Catalog");
+        string current = isDatabaseKnown ? database.ToUpperInvariant() : "";
         IEntityType? row = context.Model.FindEntityType(typeof(JobOutboxRow));
-        return $"{string.Join(';', location)};{row?.GetSchema()}.{row?.GetTableName()}";
+        return $"{string.Join(';', location)};{current};{row?.GetSchema()}.{row?.GetTableName()}";
     }
 
     private async Task FindTenantAsync(string table, string? likeliest, CancellationToken stop)

@@ -225,6 +225,18 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task ConnectionRedirectedByAnInterceptor_IsRejectedBeforeTheCommit()
+    {
+        Shop db = Create<Shop>(options => options.AddInterceptors(new TenantRedirect(_tenant, _folder)));
+        await SaveAsync(db, "not redirected");
+        _tenant.Value = "acme";
+
+        InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => EnqueueAsync(db, "lost"));
+
+        Assert.Contains("UseTenants", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Migration_CreatesTheTable_WithoutTheModelsLengthLimit()
     {
         Conventional db = Create<Conventional>();
@@ -460,6 +472,24 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
         {
             sent.Enqueue(job.To);
             return Task.CompletedTask;
+        }
+    }
+
+    private sealed class TenantRedirect(AsyncLocal<string> tenant, DirectoryInfo folder) : DbConnectionInterceptor
+    {
+        public override ValueTask<InterceptionResult> ConnectionOpeningAsync(
+            DbConnection connection,
+            ConnectionEventData eventData,
+            InterceptionResult result,
+            CancellationToken cancellationToken = default
+        )
+        {
+            if (tenant.Value is { } name)
+            {
+                connection.ConnectionString = $"Data Source={Path.Combine(folder.FullName, name)};Pooling=false";
+            }
+
+            return new(result);
         }
     }
 }
