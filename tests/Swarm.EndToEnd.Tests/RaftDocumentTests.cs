@@ -74,7 +74,7 @@ public sealed class RaftDocumentTests
                     if (++_term > 2)
                     {
                         Finished.SetResult();
-                        await Task.Delay(Timeout.Infinite, stop);
+                        await new TaskCompletionSource().Task.WaitAsync(stop);
                     }
 
                     return new RaftLeadership(_term, new CancellationToken(canceled: true));
