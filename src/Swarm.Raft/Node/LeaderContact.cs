@@ -22,6 +22,7 @@ public sealed class LeaderContact
     private readonly Dictionary<ulong, ulong> _heard = [];
     private readonly Func<ulong, ulong> _lastHeard;
     private ulong _turnStart;
+    private bool _hasLapsed;
     private (ulong Leader, ulong Term) _reported;
 
     // The decide queue writes these under the lock.
@@ -82,6 +83,8 @@ public sealed class LeaderContact
     {
         lock (_gate)
         {
+            // A reader may have seen the contact expire, even if this turn renews it.
+            _hasLapsed |= _reported.Leader != 0 && Now >= _expiry;
             if (core.Leader != _leader || core.Term != _term)
             {
                 _leader = core.Leader;
@@ -102,8 +105,9 @@ public sealed class LeaderContact
     internal void ReportChange()
     {
         (ulong Leader, ulong Term) current = Current;
-        if (current != _reported)
+        if (current != _reported || _hasLapsed)
         {
+            _hasLapsed = false;
             _reported = current;
             _changed();
         }

@@ -131,6 +131,7 @@ public sealed class RaftNode : IAsyncDisposable
 
         if (_start.Index > 0)
         {
+            Writing.OnRestoring();
             Applying.Post(new ApplyWork { Restore = _start });
         }
 
@@ -432,6 +433,13 @@ public sealed class RaftNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Stop(null);
+        if (Inbox.Failure is not null)
+        {
+            // The failing thread may not have posted these yet, and a closed queue would drop them.
+            Inbox.Wake();
+            WorkQueues.Applying.Post(Applying.Stop);
+        }
+
         await WorkQueues.DisposeAsync();
         Applying.RejectRemaining();
         _stopping.Dispose();

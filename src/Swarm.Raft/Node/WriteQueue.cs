@@ -159,6 +159,15 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         node.WorkQueues.Writing.Post(Write);
     }
 
+    /// <summary>Holds back the leader's snapshots until <see cref="OnRestored"/>, so that none deletes the one read at startup.</summary>
+    internal void OnRestoring()
+    {
+        lock (_gate)
+        {
+            _restoring = true;
+        }
+    }
+
     private void WriteBatches(Span<Ready> batches)
     {
         int from = 0;
