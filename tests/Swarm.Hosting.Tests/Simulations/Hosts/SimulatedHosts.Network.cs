@@ -10,6 +10,9 @@ internal sealed partial class SimulatedHosts
 {
     private const int LargeJobBytes = 5_000;
 
+    // A forgotten connection stays dead after the fault, unnoticed for as long as it is idle.
+    private bool _mayHaveDeadConnections;
+
     private void BreakNetwork(HostMachine victim, HostMachine other)
     {
         SettleCompletely();
@@ -22,6 +25,7 @@ internal sealed partial class SimulatedHosts
         GrayFault fault = Pick(Enum.GetValues<GrayFault>());
         HostMachine[] healthy = this.Inject(fault, victim, other, maxBytes: Pick(1_400, 4_000));
         CountEffect(fault);
+        _mayHaveDeadConnections |= fault is GrayFault.ForgetAll or GrayFault.ForgetIncoming or GrayFault.ForgetOutgoing;
         Machines.ForEach(m => _ = m.Host.Create("caller").RunAsync(() => Shop.OrderWithoutIdsAsync(m.Program.Services)));
 
         // A dead host costs its lease, and a dead leader also costs an election.

@@ -106,7 +106,10 @@ internal sealed partial class SimulatedHosts
         Shop.Open();
         RunFor(Minute);
         Require(Shop.Completed > completed, "no job has completed beside the slow disk");
-        RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);
+
+        // The election may need a dead connection between the followers. With longer ticks, replacing it exceeds the failover budget.
+        int permitted = _mayHaveDeadConnections && !CanElectWithinALease ? 1 : 0;
+        RequireLeases(lost, Machines.Where(m => m != leader), permitted);
     }
 
     private void OutageWithLittleCpu()
