@@ -109,5 +109,4 @@ internal static class ClientCommands
 
         return "in " + Human.FormatDuration(time - now).ToLowerInvariant();
     }
-
 }
