@@ -1,4 +1,4 @@
-# Alerts for Prometheus. docs/observability.md explains what to do. Add this file to `rule_files` in the configuration of Prometheus.
+# Alerts for Prometheus. docs/guides/monitoring.md explains what to do. Add this file to `rule_files` in the configuration of Prometheus.
 # The metrics of each problem are from the leader, so an alert continues if another manager becomes the leader.
 groups:
   - name: swarm
