@@ -25,7 +25,7 @@ while [ $# -gt 0 ]; do
     --managers)
       managers=${1:-}
       shift
-      case "$managers" in 1 | 3 | 5 | 7) ;; *) echo "Error: --managers must be 1, 3, 5 or 7. An even number does not make the cluster safer." >&2; exit 2 ;; esac
+      case "$managers" in 1 | 3 | 5 | 7) ;; *) echo "Error: --managers must be 1, 3, 5 or 7. An even number does not improve fault tolerance." >&2; exit 2 ;; esac
       ;;
     --once) once=yes ;;
     --embedded) embedded=yes ;;
@@ -36,7 +36,7 @@ while [ $# -gt 0 ]; do
     --build) build_only=yes ;;
     --no-compile) compile=no ;;
     -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    *) echo "Error: unknown argument '$arg'. The arguments are --once, --embedded, --docker, --docker-cli, --mesh, --balancer, --managers N, --build and --help." >&2; exit 2 ;;
+    *) echo "Error: unknown argument '$arg'. Valid arguments are --once, --embedded, --docker, --docker-cli, --mesh, --balancer, --managers N, --build and --help." >&2; exit 2 ;;
   esac
 done
 

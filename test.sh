@@ -137,7 +137,7 @@ run_under_wine() {
   SWARM_SEEDS='' attended eng/labs/wine.sh test --no-build >"$log" 2>&1
   cat "$log"
   read -r good bad < <(tail -n 1 "$log" | awk '/^[0-9]+ passed, /{print $1, $3}')
-  [ "${good:-0}" -gt 0 ] || fail "no test has passed under Wine."
+  [ "${good:-0}" -gt 0 ] || fail "no tests passed under Wine."
   passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-0}))
 }
 

@@ -252,7 +252,7 @@ has_no_old_task() { # MACHINE: none of its tasks from before this step is still 
 }
 is_renewed() { # MACHINE: its certificate will still be valid in 120 days
   local last
-  last=$(grep -o "renewed the certificate .*" "$state/node-$1.log" | tail -n 1)
+  last=$(grep -o "renewed the node certificate.*" "$state/node-$1.log" | tail -n 1)
   [[ "${last##*valid until }" > "$(date -d +120days +%F)" ]]
 }
 is_ready() { ctl node ls | grep -E " node-$1 .* READY "; }

@@ -37,7 +37,7 @@ show "docker swarm init --advertise-addr $network.1"
 show "docker -H \$other swarm join --advertise-addr $network.2 --token \$(docker swarm join-token -q worker) $network.1:2377"
 show "docker node ls"
 
-say "Run a service on both hosts, and request its page"
+say "Run a service on both hosts and request its page"
 show "docker service create --name web --replicas 5 --publish 8080:80 --update-parallelism 5 --update-monitor 1s --no-resolve-image swarm-test:latest web"
 show "docker service ps web"
 for n in 1 2; do
@@ -45,12 +45,12 @@ for n in 1 2; do
   show "curl -s http://$network.$n:8080/"
 done
 
-say "Update the service, and return to the earlier settings"
+say "Update the service, then roll it back"
 show "docker service update --env-add VERSION=2 web"
 show "docker service rollback web"
 show "docker service inspect --pretty web"
 
-say "Use the containers of this host"
+say "Work with this host's containers"
 show "docker ps"
 show "echo hello | docker exec -i \$(docker ps -q | head -n 1) cat"
 

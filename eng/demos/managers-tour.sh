@@ -36,7 +36,7 @@ attend service create --name web --runtime process --command "$replica" --replic
   --update-parallelism 1 --update-delay 1s --wait --wait-timeout "${limit}s" || die "the service did not start"
 progress 6/6
 
-say "Update the service: one replica after the other gets VERSION=2"
+say "Update the service: set VERSION=2 on one replica at a time"
 updated() { # COUNT: checks that at least COUNT running tasks have the new version
   local id n=0
   for id in $(running_tasks); do ctl task inspect "$id" | grep -q 'VERSION=2' && n=$((n + 1)); done
@@ -66,7 +66,7 @@ progress 6/6
 ctl node ls
 ctl task ls
 
-say "Start node-$leader again"
+say "Restart node-$leader"
 start_node "node-$leader" --listen-control-api "$(socket_of "$leader")" --listen-remote-api "$(address_of "$leader")"
 back() { at "$leader" service ls | grep -q ' 6/6' && at "$leader" node ls | awk -v n="node-$leader" '$2 == n && / READY / && / REACHABLE/ { ok = 1 } END { exit !ok }'; }
 eventually "node-$leader has the current state" back
@@ -86,6 +86,6 @@ cat <<TEXT
    bin/swarmctl node demote node-$leader
    bin/swarmctl node promote node-$((managers + 1))
    bin/swarmctl service update web --replicas 12
-   kill -9 PID      (the process ids of the managers are ${pids[*]:0:$managers})
+   kill -9 PID      (the managers' process IDs are ${pids[*]:0:$managers})
 TEXT
 stay

@@ -112,11 +112,11 @@ for server in "${addresses[@]}"; do
   while read -r line; do echo "   http://$server/  container $line"; done <<<"$seen"
 done
 
-say "Look up the name of the service in a container"
+say "Resolve the service name from a container"
 eventually "a container finds web" look_up web
 printf '   web has the address %s\n' "$address"
 
-say "Check the networks from end to end"
+say "Check the networks end to end"
 attend network doctor || die "the networks have problems"
 
 if [ -z "$rate" ]; then
@@ -137,7 +137,7 @@ attend service update web --env VERSION=2 --replicas "0..$max" --scale-on "conne
 eventually "$max replicas run" replicas "$max/$max"
 finish_load "while the service was updated and scaled"
 
-say "Pause the load until no task runs"
+say "Pause the load until the service scales to zero"
 eventually "the service has no replicas" replicas 0/0
 eventually "the tasks have stopped" no_containers
 
@@ -157,7 +157,7 @@ fi
 machine=(nsenter --net=/proc/self/fd/5)
 "${machine[@]}" ip link add swarm-mesh type veth peer name machine netns $$ && ip link set machine master switch up &&
   "${machine[@]}" ip addr add "$network.253/24" dev swarm-mesh && "${machine[@]}" ip link set swarm-mesh up ||
-  die "cannot connect this machine with the hosts. Stop other demonstrations of the mesh"
+  die "cannot connect this machine to the hosts. Stop any other mesh demos"
 say "Try these commands"
 cat <<TEXT
    export SWARM_SOCKET=$SWARM_SOCKET

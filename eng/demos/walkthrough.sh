@@ -47,7 +47,7 @@ case "$executor" in
     kill_replica() { # TASK
       local id
       id=$(containers label "com.docker.swarm.task.id=$1" | head -n 1)
-      [ -n "$id" ] || die "the engine has no container of task $1"
+      [ -n "$id" ] || die "the engine has no container for task $1"
       engine_curl "$engine" "/containers/$id/kill" -X POST || die "cannot kill container $id"
     }
     leave_engine() {
@@ -57,7 +57,7 @@ case "$executor" in
       engine_curl "$engine" "/images/$image:$tag" -X DELETE >/dev/null 2>&1
     }
     why=$(engine_curl "$engine" /_ping 2>&1 >/dev/null) || {
-      echo "Error: no Docker Engine responds at $engine${why:+ ($why)}. Start the engine, set DOCKER_HOST, or run eng/labs/engine.sh to start a private engine." >&2
+      echo "Error: no Docker Engine is responding at $engine${why:+ ($why)}. Start the engine, set DOCKER_HOST, or run eng/labs/engine.sh to start a private engine." >&2
       exit 1
     }
     engine_image "$engine" "$image" "$tag" "$state/image" || { echo "Error: the engine did not import the image." >&2; exit 1; }
@@ -89,7 +89,7 @@ start_node node-3 --join-addr "$remote" --join-token "$token"
 eventually "three nodes are READY" nodes_ready 3
 ctl node ls
 
-say "Create a service with five replicas, which the executor '$executor' runs"
+say "Create a service with five replicas, run by the '$executor' executor"
 attend service create --name web "${work[@]}" --replicas 5 --wait --wait-timeout "${limit}s" || die "the service did not start"
 progress 5/5
 ctl service ls

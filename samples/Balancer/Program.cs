@@ -49,7 +49,7 @@ try
     }
 
     Console.WriteLine(
-        $"{virtualAddress} leads to {tasks.Length} processes with weights {string.Join(", ", weights)}, by {networking.Balancer}."
+        $"{virtualAddress} routes to {tasks.Length} processes with weights {string.Join(", ", weights)}, using {networking.Balancer}."
     );
     using var stop = new CancellationTokenSource();
     Console.CancelKeyPress += (_, e) =>
@@ -72,7 +72,7 @@ try
         );
     } while (!args.Contains("--once") && !stop.IsCancellationRequested);
     bool isRight = tasks.Select((t, i) => answers.GetValueOrDefault(t) == 100 * weights[i] / weights.Sum()).All(static r => r);
-    Console.WriteLine(isRight ? "Each process received its share of the connections." : "The shares of the connections are wrong.");
+    Console.WriteLine(isRight ? "Each process received its share of the connections." : "The connection shares do not match.");
     return isRight ? 0 : 1;
 }
 finally

@@ -8,7 +8,7 @@ internal sealed class Bookkeeper(LeaderContext term) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        Console.WriteLine($"term {term.FencingToken} starts here");
+        Console.WriteLine($"term {term.FencingToken} started on this host");
         return Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken);
     }
 }

@@ -9,7 +9,7 @@ internal sealed class Greeter(InProcessTaskContext task, IConfiguration configur
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
         task.ReportPort(new Uri(configuration["urls"] ?? "http://localhost:5000").Port, "http");
-        Console.WriteLine($"copy {task.Slot} starts here");
+        Console.WriteLine($"replica {task.Slot} started on this host");
         return Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken);
     }
 }

@@ -24,7 +24,7 @@ internal static class HttpApi
     private static async Task<IResult> ReadAsync(string key, RaftGroup group, CancellationToken aborted)
     {
         string? value = await group.ReadAsync((KeyValueState state) => state.Find(key), aborted);
-        return value is null ? Line(404, $"there is no key '{key}'") : Results.Text(value);
+        return value is null ? Line(404, $"key '{key}' not found") : Results.Text(value);
     }
 
     private static async Task<IResult> WriteAsync(Operation operation, string key, RaftGroup group, HttpContext http)

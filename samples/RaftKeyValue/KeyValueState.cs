@@ -34,7 +34,7 @@ internal sealed class KeyValueState : RaftStateMachine<Command, Reply>
                 return previous is null ? new Reply(201, "created") : new Reply(200, "replaced");
             case Operation.Delete:
                 _pairs = _pairs.Remove(command.Key);
-                return previous is null ? new Reply(404, $"there is no key '{command.Key}'") : new Reply(200, "deleted");
+                return previous is null ? new Reply(404, $"key '{command.Key}' not found") : new Reply(200, "deleted");
             case Operation.Increment when Add(previous ?? "0", command.Value) is { } sum:
                 _pairs = _pairs.SetItem(command.Key, sum);
                 return new Reply(200, sum);

@@ -42,7 +42,7 @@ leader=$(field 1 leader)
 echo "member $leader is the leader; member $((leader % 3 + 1)) returns the color $(get $((leader % 3 + 1)) color)"
 echo "an increment returns $(visit "$leader")"
 
-echo "== kill -9 of member $leader"
+echo "== kill -9 member $leader"
 { kill -9 "${pid[$leader]}"; wait "${pid[$leader]}" || true; } 2>/dev/null
 other=$((leader % 3 + 1))
 since=$(date +%s%N)

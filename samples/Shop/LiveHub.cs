@@ -13,7 +13,7 @@ internal sealed class LiveHub : Hub
           const socket = new WebSocket(`${location.origin.replace('http', 'ws')}/live`);
           const send = (message) => socket.send(`${JSON.stringify(message)}\x1e`);
           socket.onopen = () => { send({ protocol: 'json', version: 1 }); setInterval(() => send({ type: 6 }), 10_000); };
-          socket.onclose = () => document.querySelector('h1').textContent = 'The host has ended. Load the page again';
+          socket.onclose = () => document.querySelector('h1').textContent = 'Disconnected. Reload the page';
           socket.onmessage = ({ data }) => data.split('\x1e').filter(Boolean).map(JSON.parse).forEach(({ target, arguments: values }) => {
             document.querySelector('h1').textContent = 'Live from all hosts';
             if (target === 'news') document.querySelector('ul').prepend(Object.assign(document.createElement('li'), { textContent: values[0] }));

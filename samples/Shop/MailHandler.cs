@@ -18,11 +18,11 @@ internal sealed class MailHandler(IHubContext<LiveHub> live, IOptions<SwarmNodeO
     {
         if (job.Order <= 0)
         {
-            throw new PermanentJobException($"There is no order {job.Order}.");
+            throw new PermanentJobException($"Order {job.Order} does not exist.");
         }
 
         await Task.Delay(SendTime, cancellationToken);
         Console.WriteLine($"mail {job.Order}");
-        await live.Clients.All.SendAsync("news", $"{node.Value.Hostname} has sent the mail of order {job.Order}", cancellationToken);
+        await live.Clients.All.SendAsync("news", $"{node.Value.Hostname} sent the email for order {job.Order}", cancellationToken);
     }
 }

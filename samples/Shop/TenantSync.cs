@@ -9,7 +9,7 @@ namespace Swarm.Samples.Shop;
 /// </summary>
 internal sealed class TenantSync(KeyContext tenant) : BackgroundService
 {
-    public string Status => $"{tenant.Key} runs in process {Environment.ProcessId}, with the fencing token {tenant.FencingToken}";
+    public string Status => $"{tenant.Key} is running in process {Environment.ProcessId} with fencing token {tenant.FencingToken}";
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {

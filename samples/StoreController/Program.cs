@@ -33,7 +33,7 @@ while (await feed.WaitAsync() && feed.TryRead(out FeedItem? item))
 {
     if (item.Changes.Count > 0)
     {
-        Console.WriteLine($"one entry has added: {string.Join(", ", item.Changes.Select(change => change.Subject.GetType().Name))}");
+        Console.WriteLine($"one entry added: {string.Join(", ", item.Changes.Select(change => change.Subject.GetType().Name))}");
         break;
     }
 }

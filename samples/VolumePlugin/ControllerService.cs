@@ -16,13 +16,13 @@ internal sealed class ControllerService(VolumeFiles files) : Controller.Controll
         {
             throw VolumeFiles.Error(
                 StatusCode.InvalidArgument,
-                $"the option {request.Parameters.Keys.First()} is unknown: this plugin has no options"
+                $"unknown option {request.Parameters.Keys.First()}: this plugin has no options"
             );
         }
 
         if (request.VolumeCapabilities.Any(static c => c.Block is not null))
         {
-            throw VolumeFiles.Error(StatusCode.InvalidArgument, "this plugin has no block devices: use the type mount");
+            throw VolumeFiles.Error(StatusCode.InvalidArgument, "this plugin does not support block devices: use the mount type");
         }
 
         files.Create(request.Name);

@@ -7,7 +7,7 @@ using Swarm.Samples.VolumePlugin;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string Require(string name) =>
     builder.Configuration[name]
-    ?? throw new ArgumentException($"--{name} is missing. Use: VolumePlugin --socket SOCKET --data DIRECTORY --node NAME [--zone ZONE]");
+    ?? throw new ArgumentException($"--{name} is required. Usage: VolumePlugin --socket SOCKET --data DIRECTORY --node NAME [--zone ZONE]");
 
 string socket = Path.GetFullPath(Require("socket"));
 File.Delete(socket);

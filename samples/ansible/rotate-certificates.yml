@@ -1,8 +1,8 @@
 # Replaces the root certificate of the cluster, the certificates of all nodes, and both join tokens. Tasks and connections continue.
-- name: Replace all certificates
+- name: Rotate all certificates
   hosts: managers[0]
   gather_facts: false
   become: true
   tasks:
-    - name: Replace the root certificate, and wait until all nodes have new certificates
+    - name: Rotate the root CA and wait until all nodes have new certificates
       ansible.builtin.command: swarmctl cluster ca default --rotate --quiet

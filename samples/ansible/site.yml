@@ -6,24 +6,24 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Stop if some machines are left out
+    - name: Fail if the run is limited to some machines
       ansible.builtin.fail:
-        msg: Run this playbook without --limit, because it needs the managers of the cluster.
+        msg: Run this playbook without --limit because it needs the cluster's managers.
       when: ansible_limit is defined
 
-    - name: Stop if a machine is in several groups
+    - name: Fail if a machine is in several groups
       ansible.builtin.fail:
         msg: "{{ inventory_hostname }} is in {{ swarm_groups | join(' and ') }}. Keep only one of these lines."
       vars:
         swarm_groups: "{{ group_names | intersect(['managers', 'workers', 'removed']) }}"
       when: swarm_groups | length > 1
 
-    - name: Stop if the labels have another form
+    - name: Fail if the labels are malformed
       ansible.builtin.fail:
         msg: "The labels of {{ inventory_hostname }} need names and values: swarm_labels: {disk: ssd}"
       when: swarm_labels is not mapping
 
-- name: Find the machines that respond
+- name: Find the reachable machines
   hosts: managers:workers
   gather_facts: false
   ignore_unreachable: true
@@ -32,15 +32,15 @@
       ansible.builtin.ping:
       register: swarm_connection
 
-    - name: Remember the machines that respond
+    - name: Record the reachable machines
       ansible.builtin.group_by:
         key: swarm_online
       changed_when: false
       when: not swarm_connection.unreachable | default(false)
 
-    - name: Stop if no manager responds
+    - name: Fail if no manager responds
       ansible.builtin.fail:
-        msg: No machine of the group 'managers' responds. Start one, then run this playbook again.
+        msg: No machine in the 'managers' group is responding. Start one, then run this playbook again.
       run_once: true
       when: groups.managers | intersect(groups.swarm_online | default([])) | length == 0
 
@@ -79,7 +79,7 @@
         deb: /var/cache/swarmd.deb
       when: not swarm_certificate.stat.exists
 
-    # Existing nodes change later, one after the other.
+    # Existing nodes change later one at a time.
     - name: Compare the versions of existing nodes
       ansible.builtin.apt:
         deb: /var/cache/swarmd.deb
@@ -96,7 +96,7 @@
       register: swarm_new_options
       when: swarm_certificate.stat.exists
 
-    - name: Remember the nodes that need a restart
+    - name: Record the nodes that need a restart
       ansible.builtin.group_by:
         key: swarm_outdated
       changed_when: false
@@ -108,16 +108,16 @@
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Stop if the cluster exists, but no manager responds
+    - name: Fail if the cluster exists, but no manager responds
       ansible.builtin.fail:
         msg: >-
           The cluster exists, but no manager responds{{ ': ' + swarm_response.stderr if swarm_response.stderr | default('') else '' }}.
           Start the managers, then run this playbook again. If most of them are lost, see docs/guides/recover.md.
       when: groups.swarm_nodes is defined and groups.swarm_ready_managers is not defined
 
-    - name: Stop if a machine that is off can contain the cluster
+    - name: Fail if an offline machine might already host the cluster
       ansible.builtin.fail:
-        msg: "{{ swarm_missing | join(', ') }} does not respond. Start it first, because it can already be the manager of the cluster."
+        msg: "{{ swarm_missing | join(', ') }} is not responding. Start it first because it may already be the cluster's manager."
       vars:
         swarm_missing: "{{ groups.managers | difference(groups.swarm_online) }}"
       when: groups.swarm_nodes is not defined and swarm_missing | length > 0
@@ -126,7 +126,7 @@
       ansible.builtin.include_tasks: tasks/start.yml
       when: groups.swarm_nodes is not defined and inventory_hostname == groups.managers[0]
 
-- name: Add managers, one after the other
+- name: Add managers one at a time
   hosts: managers:&swarm_online
   gather_facts: false
   become: true
@@ -148,7 +148,7 @@
       when: inventory_hostname not in groups.swarm_nodes
 
 # The tasks of a node continue while it restarts. With three managers, the cluster accepts changes all the time.
-- name: Upgrade and restart nodes, one after the other
+- name: Upgrade and restart nodes one at a time
   hosts: swarm_outdated
   gather_facts: false
   become: true
@@ -168,7 +168,7 @@
         deb: /var/cache/swarmd.deb
 
     # After a failed start, systemd tries again and again. Only another restart shows the reason.
-    - name: Start the node with its new version or its new options
+    - name: Start the node with its new version or options
       ansible.builtin.import_tasks: tasks/run.yml
       vars:
         swarm_target: restarted
@@ -202,7 +202,7 @@
       delay: 2
       when: swarm_role == 'manager'
 
-    - name: Remember the manager
+    - name: Record the manager
       ansible.builtin.group_by:
         key: swarm_ready_managers
       changed_when: false
@@ -224,7 +224,7 @@
         current: "{{ (swarm_state.spec.annotations.labels | default({})).items() | map('join', '=') | sort }}"
       when: labels != current
 
-- name: Remove nodes, one after the other
+- name: Remove nodes one at a time
   hosts: removed
   gather_facts: false
   ignore_unreachable: true
@@ -242,4 +242,4 @@
   tasks:
     - name: Remind the user
       ansible.builtin.fail:
-        msg: "{{ inventory_hostname }} did not respond, so nothing was changed on it. Run this playbook again when it is on."
+        msg: "{{ inventory_hostname }} did not respond, so nothing was changed on it. Run this playbook again when it is back online."

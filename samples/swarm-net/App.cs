@@ -51,17 +51,17 @@ internal static class App
     private static RootCommand Build(TextWriter output, TextWriter error)
     {
         var owner = new Option<string>("--owner") { Description = "The owner of the networks", DefaultValueFactory = static _ => "swarm" };
-        var file = new Argument<FileInfo>("FILE") { Description = "The file with the desired networks, in JSON" };
+        var file = new Argument<FileInfo>("FILE") { Description = "JSON file that describes the desired networks" };
         var watch = new Option<bool>("--watch")
         {
             Description = "Keep running until Ctrl-C: hold published ports, remove drained tasks, and repair changes by other programs",
         };
 
-        var show = new Command("show", "Show the objects of an owner in the kernel") { owner };
+        var show = new Command("show", "Show an owner's kernel objects") { owner };
         show.SetAction(
             (parsed, _) => WithAsync(networking => WriteLines(output, networking.GetEntries(parsed.GetRequiredValue(owner)), "nothing"))
         );
-        var apply = new Command("apply", "Change the kernel to match the file") { file, watch };
+        var apply = new Command("apply", "Configure the kernel to match the file") { file, watch };
         apply.SetAction(
             (parsed, token) =>
                 ApplyAsync(DesiredStateFile.Read(parsed.GetRequiredValue(file)), parsed.GetValue(watch), output, error, token)
@@ -76,9 +76,9 @@ internal static class App
                     return steps.Count == 0 ? 0 : Failure;
                 })
         );
-        var doctor = new Command("doctor", "Check what this machine supports, and show how to fix problems");
+        var doctor = new Command("doctor", "Check what this machine supports and show how to fix problems");
         doctor.SetAction((_, _) => Task.FromResult(Doctor.Examine(output) ? 0 : Failure));
-        var clean = new Command("clean", "Remove all objects of an owner from the kernel") { owner };
+        var clean = new Command("clean", "Remove all of an owner's kernel objects") { owner };
         clean.SetAction(
             (parsed, _) =>
                 WithAsync(networking =>
@@ -89,7 +89,7 @@ internal static class App
                     )
                 )
         );
-        return new RootCommand("Configures the networks of this host: tunnels, virtual addresses, published ports")
+        return new RootCommand("Configure this host's networks: tunnels, virtual IPs and published ports")
         {
             show,
             apply,

@@ -35,9 +35,9 @@ internal static class Doctor
             return false;
         }
 
-        Check("VXLAN", true, Try(NetworkingCapabilities.VerifyVxlan, "this kernel has no module vxlan"));
-        Check("bridges", true, Try(NetworkingCapabilities.VerifyBridge, "this kernel has no module bridge"));
-        Check("pairs of links", true, Try(NetworkingCapabilities.VerifyVeth, "this kernel has no module veth"));
+        Check("VXLAN", true, Try(NetworkingCapabilities.VerifyVxlan, "the vxlan kernel module is not available"));
+        Check("bridges", true, Try(NetworkingCapabilities.VerifyBridge, "the bridge kernel module is not available"));
+        Check("veth pairs", true, Try(NetworkingCapabilities.VerifyVeth, "the veth kernel module is not available"));
 
         NetworkingCapabilities found = NetworkingCapabilities.Probe();
         Check("packet filter", true, found.Balancer is null ? "install nftables or iptables: apt-get install nftables iptables" : null);
@@ -46,9 +46,9 @@ internal static class Doctor
             false,
             found.Ipvs == IpvsSupport.Available
                 ? null
-                : $"this kernel has no module ip_vs. {found.Balancer} is used instead, and direct return is not available"
+                : $"the ip_vs kernel module is not available. {found.Balancer} is used instead, without direct server return"
         );
-        Check("encryption", false, Try(NetworkingCapabilities.VerifyIpsec, "this kernel has no module esp4, or lacks its ciphers"));
+        Check("encryption", false, Try(NetworkingCapabilities.VerifyIpsec, "the esp4 kernel module or its ciphers are not available"));
         Check(
             $"UDP port {TunnelPort}",
             true,
@@ -58,7 +58,7 @@ internal static class Doctor
                     using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
                     socket.Bind(new IPEndPoint(IPAddress.Any, TunnelPort));
                 },
-                "another program or another tunnel uses this port. If the tunnel belongs to another owner, set a different tunnelPort"
+                "the port is in use by another program or tunnel. If the tunnel belongs to another owner, set a different tunnelPort"
             )
         );
         return isFine;

@@ -54,7 +54,7 @@ internal static class App
     private static RootCommand Build(TextWriter output, TimeProvider time)
     {
         var directoryOptions = new StateDirectoryOptions();
-        var root = new RootCommand("Read the raft data of a stopped manager")
+        var root = new RootCommand("Inspect the Raft data of a stopped manager")
         {
             DecryptCommand.Build(directoryOptions, output),
             DumpLogCommand.Build(directoryOptions, output),

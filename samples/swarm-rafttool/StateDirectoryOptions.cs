@@ -20,7 +20,7 @@ internal sealed class StateDirectoryOptions
     public Option<string> UnlockKey { get; } =
         new("--unlock-key")
         {
-            Description = "Unlock key of the cluster, if its managers are locked",
+            Description = "Cluster unlock key, if autolock is enabled",
             DefaultValueFactory = static _ => "",
             Recursive = true,
             HelpName = "key",
@@ -28,7 +28,7 @@ internal sealed class StateDirectoryOptions
 
     /// <summary>Creates the option that removes secrets from the output.</summary>
     public static Option<bool> Redact() =>
-        new("--redact") { Description = "Remove secrets from the output: data, keys, tokens, and the values of environment variables" };
+        new("--redact") { Description = "Redact secrets from the output: data, keys, tokens and environment variable values" };
 
     /// <summary>Creates a command that uses the state directory.</summary>
     /// <param name="name">The name of the command.</param>

@@ -54,7 +54,7 @@ internal sealed class StoppedManager : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"there is no raft data in {full} (no directory 'raft'). Set the state directory of a manager with --state-dir"
+                $"there is no raft data in {full} (no 'raft' directory). Specify a manager's state directory with --state-dir"
             );
         }
 
@@ -109,8 +109,8 @@ internal sealed class StoppedManager : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the snapshot up to entry {Recovery.State.Snapshot.Index} is not damaged, but it was "
-                    + $"not written by a manager: {e.Message}",
+                $"the snapshot up to entry {Recovery.State.Snapshot.Index} is not corrupt, but it was not written by a manager: "
+                    + $"{e.Message}",
                 e
             );
         }

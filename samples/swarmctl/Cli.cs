@@ -58,7 +58,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     public Option<string> Socket { get; } =
         new("--socket", "-s")
         {
-            Description = $"Control socket of a manager. The variable {SocketVariable} changes the default",
+            Description = $"Manager control socket. Set {SocketVariable} to change the default",
             Recursive = true,
             HelpName = "path",
             DefaultValueFactory = static _ =>
@@ -70,8 +70,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         new("--client")
         {
             Description =
-                "File of 'swarmctl client create', to control a cluster from another machine. "
-                + $"The variable {ClientVariable} changes the default",
+                $"Client file from 'swarmctl client create', for remote access. Set {ClientVariable} to change the default",
             Recursive = true,
             HelpName = "path",
         };
@@ -84,7 +83,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     public Option<bool> EarlierState { get; } =
         new("--earlier-state")
         {
-            Description = "While the managers have no leader, show the last known state. This is the default in a terminal",
+            Description = "Show the last known state if the cluster has no leader (default in a terminal)",
             Recursive = true,
         };
 
@@ -156,8 +155,8 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
             {
                 // Say "at least" because a restarted manager doesn't know when the leader was lost.
                 error.WriteLine(
-                    "Warning: this is an earlier state, because the managers have had no leader for at least "
-                        + $"{Human.FormatDuration(time.GetUtcNow() - since).ToLowerInvariant()}. Start more than half of the managers."
+                    "Warning: this state may be stale because the cluster has had no leader for at least "
+                        + $"{Human.FormatDuration(time.GetUtcNow() - since).ToLowerInvariant()}. Start a majority of the managers."
                 );
             }
         });

@@ -11,7 +11,7 @@ internal static class HelpCommand
     public static Command Build(Cli cli)
     {
         Argument<string[]> path = new("command") { Description = "Command, such as: service create", Arity = ArgumentArity.ZeroOrMore };
-        var command = new Command("help", "Show the help of a command") { path };
+        var command = new Command("help", "Show help for a command") { path };
         command.SetAction((result, cancellationToken) => App.RunAsync(cli, [.. result.GetValue(path) ?? [], "--help"], cancellationToken));
         return command;
     }

@@ -12,7 +12,7 @@ internal static class VersionCommand
     /// <param name="cli">The CLI environment.</param>
     public static Command Build(Cli cli)
     {
-        var command = new Command("version", "Print version number of swarmctl");
+        var command = new Command("version", "Print the swarmctl version");
         command.SetAction(_ =>
         {
             Assembly client = typeof(SwarmClient).Assembly;

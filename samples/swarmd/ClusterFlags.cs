@@ -18,74 +18,75 @@ internal static class ClusterFlags
     private static readonly Option<string> JoinAddr = new("--join-addr")
     {
         Description =
-            "Address of a manager to join, HOST:PORT. Commas separate several managers. With this option and --join-token, a node that "
-            + "lost its state directory joins again",
+            "Comma-separated addresses of managers to join, as HOST:PORT. Together with --join-token, also lets a node rejoin after "
+            + "losing its state directory",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> JoinToken = new("--join-token")
     {
-        Description = "Join token. To show it, run 'swarmctl cluster inspect default' on a manager",
+        Description = "Join token. To get it, run 'swarmctl cluster inspect default' on a manager",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<bool> AutoLock = new("--autolock")
     {
-        Description = "Lock the managers of the new cluster. Each start of a manager then needs --unlock-key or --unlock-key-file",
+        Description = "Enable autolock for the new cluster. Managers then require --unlock-key or --unlock-key-file to start",
     };
 
     private static readonly Option<string[]> ExternalCa = new("--external-ca")
     {
         Description =
-            "Authority that signs the certificates of the new cluster, such as protocol=cfssl,url=https://ca:8888/api/v1/cfssl/sign. "
-            + "Can be repeated",
+            "External CA that signs the new cluster's certificates, such as protocol=cfssl,url=https://ca:8888/api/v1/cfssl/sign. Can be "
+            + "repeated",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<uint> ElectionTick = new("--election-tick")
     {
         Description =
-            "Number of ticks without a leader until a manager starts an election. Greater than --heartbeat-tick, at most 10000. "
-            + "A tick is 300 ms, or 1 s if SwarmKit managers are members",
+            "Number of ticks without a leader before a manager starts an election. Must be greater than --heartbeat-tick and at most "
+            + "10000. A tick is 300 ms, or 1 s if the cluster has SwarmKit managers",
         DefaultValueFactory = static _ => 10,
     };
 
     private static readonly Option<uint> HeartbeatTick = new("--heartbeat-tick")
     {
-        Description = "Number of ticks between heartbeats of the leader",
+        Description = "Number of ticks between leader heartbeats",
         DefaultValueFactory = static _ => 1,
     };
 
     private static readonly Option<string[]> AddressPools = new("--default-addr-pool")
     {
         Description =
-            "Range from which the networks of the new cluster get their subnets. Can be repeated. "
-            + $"Default: {new NewClusterOptions().AddressPools[0]}",
+            "Address pool from which the new cluster allocates subnets. Can be repeated. Default: "
+            + $"{new NewClusterOptions().AddressPools[0]}",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<int> SubnetSize = new("--default-addr-pool-mask-length")
     {
-        Description = "Prefix length of the subnets from --default-addr-pool",
+        Description = "Prefix length of subnets allocated from --default-addr-pool",
         DefaultValueFactory = static _ => new NewClusterOptions().SubnetSize,
     };
 
     private static readonly Option<int> DataPathPort = new("--data-path-port")
     {
-        Description = "UDP port for traffic between the tasks of the new cluster (1024 to 49151)",
+        Description = "UDP port for task-to-task traffic in the new cluster (1024 to 49151)",
         DefaultValueFactory = static _ => new NewClusterOptions().DataPathPort,
     };
 
     private static readonly Option<bool> ForceNewCluster = new("--force-new-cluster")
     {
         Description =
-            "Make this manager the only manager, with the complete state of its log. Use this once, after a majority was permanently lost",
+            "Make this the only manager, keeping all state in its log. Use once, to recover from a permanent loss of quorum",
     };
 
     private static readonly Option<bool> NoNewCluster = new("--no-new-cluster")
     {
         Description =
-            "Do not create a cluster if the state directory is empty, because it can be lost. Instead, create it once with 'swarmd init'",
+            "Do not create a cluster if the state directory is empty, since it may have been lost. Create the cluster with 'swarmd init' "
+            + "instead",
     };
 
     /// <summary>Gets all options.</summary>
@@ -121,9 +122,9 @@ internal static class ClusterFlags
     public static string? FindMissingCluster(ParseResult parsed, string stateDirectory) =>
         !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || Departure.HasNode(stateDirectory)
             ? null
-            : $"{stateDirectory} contains no node of a cluster, and swarmd must not create a new cluster (--no-new-cluster). "
-                + "To join a cluster, also after the loss of this directory, set --join-addr and --join-token. "
-                + "To create a new cluster, run 'swarmd init' once with the same options.";
+            : $"{stateDirectory} does not contain a cluster node, and --no-new-cluster prevents creating a new cluster. To join a "
+                + "cluster, or to rejoin after losing this directory, set --join-addr and --join-token. To create a new cluster, run "
+                + "'swarmd init' once with the same options.";
 
     /// <summary>Reads the node options.</summary>
     /// <param name="parsed">The command line.</param>
@@ -166,7 +167,7 @@ internal static class ClusterFlags
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"--election-tick {electionTick} must be greater than --heartbeat-tick {heartbeatTick} and at most {MaxElectionTick}. "
-                    + "--heartbeat-tick must be at least 1. Best, --election-tick is ten times --heartbeat-tick."
+                    + "--heartbeat-tick must be at least 1. The recommended --election-tick is ten times --heartbeat-tick."
             );
         }
 

@@ -23,7 +23,7 @@ internal static class CommandLineProblems
         ];
         if (repeated.Length > 0)
         {
-            return repeated.Select(static o => $"{o.Option.Name} is set {o.IdentifierTokenCount} times. Remove all but one of them.");
+            return repeated.Select(static o => $"{o.Option.Name} was specified {o.IdentifierTokenCount} times. Specify it only once.");
         }
 
         string[] known = [.. parsed.CommandResult.Command.Options.Select(static o => o.Name)];
@@ -35,7 +35,7 @@ internal static class CommandLineProblems
     {
         string name = token.Split('=', ' ')[0];
         return SpecText.FindSimilar(name, known, MaxDistance) is { } similar
-            ? $"unknown option '{name}'. Perhaps you mean {similar}."
-            : $"unknown option '{name}'. 'swarmd --help' lists all options.";
+            ? $"unknown option '{name}'. Did you mean {similar}?"
+            : $"unknown option '{name}'. Run 'swarmd --help' to list all options.";
     }
 }

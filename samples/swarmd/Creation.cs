@@ -18,7 +18,7 @@ internal static class Creation
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{stateDirectory} already contains a node of a cluster, so nothing was changed. Start the node without 'init'."
+                $"{stateDirectory} already contains a cluster node, so nothing was changed. Start the node without 'init'."
             );
         }
 
@@ -26,8 +26,8 @@ internal static class Creation
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the options contain a cluster to join (--join-addr, --join-token), so no new cluster was created. "
-                    + "To join, start the node without 'init'. To create another cluster, remove these options."
+                "the options specify a cluster to join (--join-addr, --join-token), so no new cluster was created. To join, start the node "
+                    + "without 'init'. To create another cluster, remove these options."
             );
         }
     }
@@ -51,7 +51,7 @@ internal static class Creation
         );
         if (await node.Client.Clusters.GetUnlockKeyAsync(stop) is { } key)
         {
-            Console.WriteLine($"The managers are locked. Each start needs this unlock key: {key}");
+            Console.WriteLine($"Autolock is enabled. You will need this unlock key to start a manager: {key}");
         }
     }
 }

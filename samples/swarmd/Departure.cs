@@ -15,7 +15,7 @@ internal static class Departure
     public static Option<bool> Force { get; } =
         new("--force", "-f")
         {
-            Description = "Leave even if this is the last manager or a majority is lost. Without its last manager, the cluster ends",
+            Description = "Leave even if this is the last manager or quorum is lost. Removing the last manager destroys the cluster",
         };
 
     /// <summary>Throws unless the directory contains node state.</summary>
@@ -26,7 +26,7 @@ internal static class Departure
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{stateDirectory} contains no node of a cluster, so nothing was changed. Check --state-dir."
+                $"{stateDirectory} does not contain a cluster node, so nothing was changed. Check --state-dir."
             );
         }
     }
@@ -54,7 +54,7 @@ internal static class Departure
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{status.StateReason.TrimEnd('.')}. To leave the cluster without a start, add --force."
+                $"{status.StateReason.TrimEnd('.')}. To leave the cluster without starting the node, add --force."
             );
         }
 
@@ -68,7 +68,7 @@ internal static class Departure
         {
             throw new SwarmException(
                 e.Code,
-                $"{e.Message.TrimEnd('.')}. To leave anyway, add --force. Without its last manager, the cluster ends.",
+                $"{e.Message.TrimEnd('.')}. To leave anyway, add --force. Removing the last manager destroys the cluster.",
                 e
             );
         }

@@ -15,8 +15,8 @@ internal static class EngineHint
     {
         Uri? endpoint = configured ?? GetDefaultAddress();
         return endpoint is { Scheme: "unix" } && !IsReachable(endpoint.LocalPath)
-            ? $"no Docker Engine responds at {endpoint}. Containers stay pending until it responds. To use another engine, add --engine-addr. "
-                + "To run programs of this machine instead of containers, add --executor process."
+            ? $"no Docker Engine is responding at {endpoint}. Containers will stay pending until it does. To use another engine, add "
+                + "--engine-addr. To run local processes instead of containers, add --executor process."
             : null;
     }
 

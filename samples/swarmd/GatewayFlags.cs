@@ -14,51 +14,52 @@ internal static class GatewayFlags
 
     private static readonly Option<bool> Gateway = new("--gateway")
     {
-        Description = "Publish services by their host names, with HTTPS. A worker also needs the label swarm.gateway=true",
+        Description = "Publish services by host name, with HTTPS. A worker also needs the label swarm.gateway=true",
     };
 
     private static readonly Option<string?> Http = new("--gateway-http")
     {
-        Description = "Address of the gateway for HTTP, as IP:PORT. Default: port 80 of all addresses",
+        Description = "Gateway HTTP address, as IP:PORT. Default: port 80 on all addresses",
         HelpName = "address",
     };
 
     private static readonly Option<string?> Https = new("--gateway-https")
     {
-        Description = "Address of the gateway for HTTPS, as IP:PORT. Default: port 443 of all addresses",
+        Description = "Gateway HTTPS address, as IP:PORT. Default: port 443 on all addresses",
         HelpName = "address",
     };
 
     private static readonly Option<string?> TrustedProxies = new("--gateway-trusted-proxies")
     {
         Description =
-            "Addresses or ranges of load balancers and CDNs in front of the gateway, separated by commas. Their headers name the client",
+            "Comma-separated addresses or ranges of load balancers and CDNs whose forwarded headers the gateway trusts",
         HelpName = "ranges",
     };
 
-    private static readonly Option<bool> AccessLog = new("--gateway-access-log") { Description = "Log each request of the gateway" };
+    private static readonly Option<bool> AccessLog = new("--gateway-access-log") { Description = "Log every gateway request" };
 
     private static readonly Option<int?> MaxConnections = new("--gateway-max-connections")
     {
-        Description = "Maximum number of connections of the gateway. Default: 20000, or a quarter of the limit of open files",
+        Description = "Maximum number of gateway connections. Default: 20000, or a quarter of the open file limit",
         HelpName = "number",
     };
 
     private static readonly Option<string?> MaxHeaderSize = new("--gateway-max-header-size")
     {
-        Description = "Maximum size of the URL of a request, and of its headers. Default: 64KiB",
+        Description = "Maximum size of a request's URL and of its headers. Default: 64KiB",
         HelpName = "size",
     };
 
     private static readonly Option<string?> IdleTimeout = new("--gateway-idle-timeout")
     {
-        Description = "Time after which the gateway closes a connection without a request. Default: 5m",
+        Description = "Time after which the gateway closes an idle connection. Default: 5m",
         HelpName = "time",
     };
 
     private static readonly Option<string?> StopTimeout = new("--gateway-stop-timeout")
     {
-        Description = "Time for requests in progress when swarmd stops or restarts. The gateway serves new clients meanwhile. Default: 30s",
+        Description =
+            "Grace period for in-flight requests when swarmd stops or restarts. New clients are still served meanwhile. Default: 30s",
         HelpName = "time",
     };
 
@@ -81,7 +82,7 @@ internal static class GatewayFlags
         }
         else if (Array.Find(All, option => option != Gateway && parsed.GetResult(option) is { Implicit: false }) is { } given)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{given.Name} needs --gateway.");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{given.Name} requires --gateway.");
         }
 
         // Without --gateway, this closes any ports left open by a previous gateway.
@@ -114,7 +115,7 @@ internal static class GatewayFlags
             return null;
         }
 
-        return GoDuration.TryParse(text, out TimeSpan time) ? time : throw Invalid(option, text, "a time, for example 10m");
+        return GoDuration.TryParse(text, out TimeSpan time) ? time : throw Invalid(option, text, "a duration, for example 10m");
     }
 
     private static string? ReadAddress(ParseResult parsed, Option<string?> option)

@@ -27,12 +27,12 @@ internal static class IsolationFlags
 
     private static readonly Option<string> DiskLimit = new("--sandbox-disk-limit")
     {
-        Description = "Disk limit for runs and sandboxes that set none (0 for no limit). Default: 10g",
+        Description = "Default disk limit for runs and sandboxes (0 for no limit). Default: 10g",
         HelpName = "size",
     };
 
     public static Option<string> ReservedFor { get; } =
-        new("--reserved-for") { Description = "Run only tasks that ask for this name with --on-reserved-nodes", HelpName = "name" };
+        new("--reserved-for") { Description = "Run only tasks that request this name with --on-reserved-nodes", HelpName = "name" };
 
     public static IEnumerable<Option> All => [Runtimes, Devices, Privileged, DiskLimit, ReservedFor];
 

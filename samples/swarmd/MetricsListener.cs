@@ -37,7 +37,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await WebListener.ListenAsync(_app, $"metrics at {_address}", "--listen-metrics IP:PORT", cancellationToken);
-        _logger.LogInformation("metrics are at {Address}/metrics", _app.Urls.First());
+        _logger.LogInformation("serving metrics at {Address}/metrics", _app.Urls.First());
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => _app.StopAsync(cancellationToken);
@@ -89,7 +89,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
     private static Task RejectPageAsync(HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status403Forbidden;
-        return context.Response.WriteAsync("Web pages cannot read this. To open it in a browser, use the IP address of this machine.\n");
+        return context.Response.WriteAsync("Requests from web pages are blocked. In a browser, use this machine's IP address.\n");
     }
 
     // A degraded node still runs tasks and accepts requests.

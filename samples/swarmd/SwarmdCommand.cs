@@ -51,56 +51,57 @@ internal static partial class SwarmdCommand
     );
     private static readonly Option<string> ListenMetrics = Text(
         "--listen-metrics",
-        "Address for metrics in the text format of Prometheus, for example 127.0.0.1:9323. Default: no metrics",
+        "Address to serve Prometheus metrics on, for example 127.0.0.1:9323. Default: no metrics",
         ""
     );
     private static readonly Option<string> SendTraces = Text(
         "--send-traces",
-        "Address of an OpenTelemetry collector that receives the traces of this node, for example http://127.0.0.1:4318. Default: no traces",
+        "OpenTelemetry collector to send this node's traces to, for example http://127.0.0.1:4318. Default: no traces",
         ""
     );
-    private static readonly Option<string> LogLevelName = Text("--log-level", "debug, info, warn or error", "info", "-l");
+    private static readonly Option<string> LogLevelName = Text("--log-level", "Log level: debug, info, warn or error", "info", "-l");
 
     private static readonly Option<string> EngineAddr = Text(
         "--engine-addr",
-        "Address of the Docker Engine. Default: DOCKER_HOST, Docker's context or the usual socket",
+        "Docker Engine address. Default: DOCKER_HOST, the current Docker context or the default socket",
         ""
     );
 
     private static readonly Option<string> DataPathAddr = Text(
         "--data-path-addr",
-        "Address or network interface of this node for traffic between tasks. Default: the address for the managers",
+        "Address or network interface to use for task-to-task traffic. Default: the address used to reach the managers",
         ""
     );
 
     private static readonly Option<string[]> Executors = new("--executor")
     {
-        Description = "How this node runs tasks: docker (containers, default) or process (programs of this machine). Can be repeated",
+        Description = "How this node runs tasks: docker (containers, default) or process (local processes). Can be repeated",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<bool> KeepTasks = new("--keep-tasks")
     {
         Description =
-            "Leave the tasks running when this node stops. The next start continues them. Use this to upgrade or restart the node",
+            "Leave tasks running when this node stops, and reattach to them on the next start. Use this to upgrade or restart the node",
     };
 
     private static readonly Option<string> ProcessUser = Text(
         "--process-user",
-        "User of processes whose service sets no user, optionally with a group: USER:GROUP. Default: an own user for each service, if swarmd runs as root",
+        "User for processes whose service does not specify one, with an optional group: USER:GROUP. Default: a dedicated user per "
+            + "service, if swarmd runs as root",
         ""
     );
 
     private static readonly Option<string> Networks = Text(
         "--networks",
-        "Let tasks join networks, and publish ports of services on this machine: on or off. Default: on if swarmd runs as root on Linux",
+        "Enable task networks and published ports on this machine: on or off. Default: on if swarmd runs as root on Linux",
         ""
     );
 
     private static readonly Option<bool> DockerGossip = new("--docker-gossip")
     {
         Description =
-            "Experimental: let tasks of this node share networks with Docker Engines that are workers. Uses port 7946. Set it on all nodes",
+            "Experimental: let this node's tasks share networks with Docker Engine workers. Uses port 7946. Set it on all nodes",
     };
 
     private static readonly Option<string[]> VolumePlugins = new("--volume-plugin")
@@ -122,12 +123,12 @@ internal static partial class SwarmdCommand
 
     private static readonly Option<bool> NoExec = new("--no-exec")
     {
-        Description = "Reject requests to run programs in the tasks of this node, such as 'swarmctl task exec'",
+        Description = "Reject requests to execute commands in this node's tasks, such as 'swarmctl task exec'",
     };
 
     private static readonly Option<bool> Check = new("--check")
     {
-        Description = "Check the options and exit. A running node is not affected",
+        Description = "Validate the options and exit. A running node is not affected",
     };
 
     // Options of SwarmKit's swarmd that are not supported yet. They are rejected with an explanation.
@@ -145,7 +146,7 @@ internal static partial class SwarmdCommand
 
     public static RootCommand Create()
     {
-        var root = new RootCommand("Run a node of a cluster. It creates a new cluster, or joins a cluster as a manager or worker.");
+        var root = new RootCommand("Run a cluster node, which creates a new cluster or joins an existing one as a manager or worker.");
         foreach (Option builtIn in root.Options.Where(o => o is VersionOption).ToArray())
         {
             root.Options.Remove(builtIn);
@@ -317,7 +318,7 @@ internal static partial class SwarmdCommand
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "--idle excludes --join-addr and --join-token. Remove --idle, or run 'docker swarm join' later."
+                "--idle cannot be combined with --join-addr or --join-token. Remove --idle, or run 'docker swarm join' later."
             );
         }
 
@@ -328,7 +329,7 @@ internal static partial class SwarmdCommand
         string stateDirectory =
             place.Length > 0
                 ? Path.GetFullPath(place)
-                : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the state directory is missing. Set it with --state-dir DIR.");
+                : throw new SwarmException(SwarmErrorCode.InvalidArgument, "a state directory is required. Set it with --state-dir DIR.");
         host.Services.AddSingleton(ClusterFlags.ReadConsensus(parsed));
         if (!isShort && parsed.GetValue(ListenMetrics) is { Length: > 0 } metrics)
         {
@@ -397,7 +398,7 @@ internal static partial class SwarmdCommand
         {
             if (!OperatingSystem.IsLinux())
             {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "--executor process needs Linux. Use --executor docker.");
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "--executor process requires Linux. Use --executor docker.");
             }
 
             UseProcesses(builder, parsed, stateDirectory);
@@ -414,7 +415,7 @@ internal static partial class SwarmdCommand
         {
             if (!OperatingSystem.IsLinux())
             {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "--networks on needs Linux. Remove this option.");
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "--networks on requires Linux. Remove this option.");
             }
 
             UseNetworks(builder, parsed, stateDirectory, executors);
@@ -451,7 +452,7 @@ internal static partial class SwarmdCommand
         // meanwhile.
         var mailboxes = new ThreadPoolMailboxFactory();
         mailboxes.UnhandledException += static (_, e) =>
-            Environment.FailFast($"unexpected error in the part '{e.MailboxName}'", e.Exception);
+            Environment.FailFast($"unhandled exception in mailbox '{e.MailboxName}'", e.Exception);
         host.Services.AddSingleton<IMailboxFactory>(mailboxes);
 
         using IHost built = host.Build();
@@ -487,7 +488,7 @@ internal static partial class SwarmdCommand
                 "This node has left its cluster."
                     + (
                         ClusterFlags.HasClusterToJoin(parsed)
-                            ? " Its next start joins again. To prevent this, remove --join-addr and --join-token from its options."
+                            ? " It will rejoin on its next start. To prevent this, remove --join-addr and --join-token from its options."
                             : ""
                     )
             );

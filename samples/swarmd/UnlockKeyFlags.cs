@@ -11,15 +11,15 @@ internal static class UnlockKeyFlags
     private static readonly Option<string> Key = new("--unlock-key")
     {
         Description =
-            "Unlock key of a locked manager (SWMKEY-1-…). To show it, run 'swarmctl cluster unlock-key default' on another manager",
+            "Unlock key for a locked manager (SWMKEY-1-…). To get it, run 'swarmctl cluster unlock-key default' on another manager",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> KeyFile = new("--unlock-key-file")
     {
         Description =
-            "File with the unlock key, for a manager that starts without a user. Put it in memory, for example in /run. "
-            + "A missing file is ignored",
+            "File containing the unlock key, for unattended starts. Keep it on an in-memory file system such as /run. A missing file is "
+            + "ignored",
         DefaultValueFactory = static _ => "",
     };
 
@@ -73,8 +73,8 @@ internal static class UnlockKeyFlags
         {
             throw new SwarmException(
                 e.Code,
-                $"this manager is locked, and {path} does not exist. Write the unlock key to this file, and start the manager again. "
-                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager",
+                $"this manager is locked, and {path} does not exist. Write the unlock key to this file and restart the manager. To get "
+                    + "the key, run 'swarmctl cluster unlock-key default' on a running manager",
                 e
             );
         }

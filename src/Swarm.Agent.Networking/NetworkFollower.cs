@@ -121,7 +121,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         EventId = 990,
         EventName = "NetworksInterrupted",
         Level = LogLevel.Information,
-        Message = "The stream with the content of the networks ended. The node opens it again: {Reason}"
+        Message = "The network state stream was interrupted. Reconnecting: {Reason}"
     )]
     private static partial void LogInterrupted(ILogger logger, string reason);
 
@@ -129,7 +129,7 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         EventId = 991,
         EventName = "NetworksNotSupported",
         Level = LogLevel.Information,
-        Message = "The manager does not send the content of networks. Names and published ports stay as they are."
+        Message = "The manager does not support streaming network state. DNS names and published ports will not be updated."
     )]
     private static partial void LogNotSupported(ILogger logger);
 

@@ -195,7 +195,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         if (_machine is null)
         {
             string? name = task.Networks.FirstOrDefault(static n => n.Addresses.Count > 0)?.Network?.Spec?.Annotations?.Name;
-            throw new TaskControllerException($"this node cannot connect tasks to the network {name}: {_support.Problem}");
+            throw new TaskControllerException($"this node cannot connect tasks to network {name}: {_support.Problem}");
         }
 
         return _machine;

@@ -242,7 +242,7 @@ public sealed class SwarmAgent : IAsyncDisposable
                 return _networks.Problem;
             }
 
-            return "the networks of the node have not yet removed the connections of old tasks";
+            return "the node has not yet removed the network attachments of old tasks";
         }
     }
 
@@ -456,7 +456,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     {
         if (executors.GroupBy(static executor => executor.RuntimeName).FirstOrDefault(static group => group.Count() > 1) is { } twice)
         {
-            throw new ArgumentException($"two executors have the name '{twice.Key}'. Each executor needs its own name.");
+            throw new ArgumentException($"two executors are named '{twice.Key}'. Executor names must be unique.");
         }
     }
 

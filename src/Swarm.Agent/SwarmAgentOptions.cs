@@ -199,13 +199,13 @@ public sealed class SwarmAgentOptions
         Require(
             VolumePlugins is null || Path.IsPathRooted(VolumeDirectory),
             nameof(VolumeDirectory),
-            $"must be an absolute path if there are {nameof(VolumePlugins)}"
+            $"must be an absolute path when {nameof(VolumePlugins)} is not empty"
         );
-        Require(MaxExecutorThreads is >= 1 and <= 256, nameof(MaxExecutorThreads), "must be 1 to 256");
+        Require(MaxExecutorThreads is >= 1 and <= 256, nameof(MaxExecutorThreads), "must be between 1 and 256");
         Require(MaxLogSubscriptions >= 1, nameof(MaxLogSubscriptions), "must be at least 1");
         Require(MaxBufferedLogLines >= 1, nameof(MaxBufferedLogLines), "must be at least 1");
-        Require(MaxExecs is >= 0 and <= 10_000, nameof(MaxExecs), "must be 0 to 10000");
-        Require(MaxLogBytesPerMessage is >= 1024 and <= 1024 * 1024, nameof(MaxLogBytesPerMessage), "must be 1 KiB to 1 MiB");
+        Require(MaxExecs is >= 0 and <= 10_000, nameof(MaxExecs), "must be between 0 and 10000");
+        Require(MaxLogBytesPerMessage is >= 1024 and <= 1024 * 1024, nameof(MaxLogBytesPerMessage), "must be between 1 KiB and 1 MiB");
     }
 
     private static void RequirePositive(TimeSpan value, string name) => Require(value > TimeSpan.Zero, name, "must be greater than zero");

@@ -30,7 +30,7 @@ public sealed class BackupCheck : IDisposable
         slice = null;
         if (End is not null)
         {
-            return "it has data after its end";
+            return "it has trailing data after the end marker";
         }
 
         if (Head is null != (part.PartCase == BackupPart.PartOneofCase.Head))
@@ -45,8 +45,8 @@ public sealed class BackupCheck : IDisposable
                 _hash.AppendData(part.Head.ToByteArray());
                 return Head.ContentVersion == ContentVersion
                     ? null
-                    : $"its content has version {Head.ContentVersion}, but this program supports version {ContentVersion}; "
-                        + "use the program that created the backup";
+                    : $"its content version is {Head.ContentVersion}, but this program supports version {ContentVersion}; use the program "
+                        + "that created the backup";
             case BackupPart.PartOneofCase.Objects:
                 return CheckObjects(part.Objects, out slice);
             case BackupPart.PartOneofCase.End:
@@ -63,7 +63,7 @@ public sealed class BackupCheck : IDisposable
 
                 return null;
             default:
-                return "it has a part of an unknown kind";
+                return "it contains a part of an unknown kind";
         }
     }
 

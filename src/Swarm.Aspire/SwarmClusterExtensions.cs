@@ -93,8 +93,8 @@ public static class SwarmClusterExtensions
         if (!builder.ExecutionContext.IsRunMode)
         {
             throw new InvalidOperationException(
-                "AddSwarmPeers works only during development. For a deployment, check builder.ExecutionContext.IsPublishMode, "
-                    + "add the project with AddProject, and set the variables Swarm__Peers and Swarm__Secret."
+                "AddSwarmPeers works only during development. For a deployment, check builder.ExecutionContext.IsPublishMode, add the "
+                    + "project with AddProject, and set the Swarm__Peers and Swarm__Secret environment variables."
             );
         }
 

@@ -80,7 +80,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
             new PipelineStep
             {
                 Name = $"swarm-deploy-{Name}",
-                Description = $"Deploys the services to {Name}, and waits until they run.",
+                Description = $"Deploys the services to {Name} and waits until they are running.",
                 Action = context => new SwarmDeployment(this, context).DeployAsync(),
                 Tags = [WellKnownPipelineTags.DeployCompute],
                 DependsOnSteps = [WellKnownPipelineSteps.DeployPrereq],

@@ -177,7 +177,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
             ? error
             : new SwarmException(
                 error.Code,
-                $"{unimplemented}, because it is a SwarmKit manager or an older version of this program",
+                $"{unimplemented} because it is a SwarmKit manager or is running an older version",
                 error
             );
     }
@@ -213,7 +213,7 @@ internal sealed class CancellationInterceptor : Interceptor
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled && cancellationToken.IsCancellationRequested)
         {
-            throw new OperationCanceledException("The call was cancelled.", e, cancellationToken);
+            throw new OperationCanceledException("The call was canceled.", e, cancellationToken);
         }
     }
 }

@@ -85,7 +85,7 @@ public abstract class ObjectOperations<T, TFilters>
             0 => throw new SwarmException(SwarmErrorCode.NotFound, $"{KindName} {reference} not found"),
             _ => throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"{KindName} {reference} is ambiguous ({found.Count} matches found): use the complete id"
+                $"{KindName} {reference} is ambiguous ({found.Count} matches found): use the full ID"
             ),
         };
     }

@@ -52,7 +52,7 @@ public partial class SwarmClient
             ? Connect([$"{manager.Host}:{manager.Port}"], file, time, callTimeout)
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"'{manager}' is not the address of a manager. Use https://HOST:PORT, for example https://192.168.0.10:4242."
+                $"'{manager}' is not a valid manager address. Use https://HOST:PORT, for example https://192.168.0.10:4242."
             );
     }
 

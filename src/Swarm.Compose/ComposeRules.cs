@@ -14,24 +14,24 @@ public static class ComposeRules
     public static readonly SpecRule Unreadable = new("compose-unreadable", InvalidArgument, "cannot read {0}: {1}");
 
     /// <summary>A file must be valid YAML. Arguments: location, parser error.</summary>
-    public static readonly SpecRule Yaml = new("compose-yaml", InvalidArgument, "{0}: this is not valid YAML: {1}");
+    public static readonly SpecRule Yaml = new("compose-yaml", InvalidArgument, "{0}: invalid YAML: {1}");
 
     /// <summary>A file must be within the size limits. Arguments: location, maximum value count, maximum nesting depth.</summary>
     public static readonly SpecRule Size = new(
         "compose-size",
         InvalidArgument,
-        "{0}: the file is too large: a file can have {1} values and {2} levels"
+        "{0}: the file is too large: the limit is {1} values and {2} levels of nesting"
     );
 
     /// <summary>A mapping must not contain duplicate keys. Arguments: location.</summary>
     public static readonly SpecRule RepeatedKey = new(
         "compose-repeated-key",
         InvalidArgument,
-        "{0} is already in this mapping: remove one of the keys"
+        "{0} is a duplicate key: remove one of them"
     );
 
     /// <summary>Unknown keys are not allowed. Arguments: location of the first unknown key, suggested fix.</summary>
-    public static readonly SpecRule UnknownKey = new("compose-unknown-key", InvalidArgument, "{0} is not a key of Compose files{1}");
+    public static readonly SpecRule UnknownKey = new("compose-unknown-key", InvalidArgument, "{0} is not a valid Compose key{1}");
 
     /// <summary>
     /// A value must be the kind its key requires: scalar, list or mapping. Arguments: location, expected kind, actual kind.
@@ -45,26 +45,26 @@ public static class ComposeRules
     public static readonly SpecRule Template = new(
         "compose-template",
         InvalidArgument,
-        "{0}: there is no valid variable in \"{1}\": use ${{NAME}} for a variable, or $$ for a dollar sign"
+        "{0}: invalid variable syntax in \"{1}\": use ${{NAME}} for a variable, or $$ for a dollar sign"
     );
 
     /// <summary>A required variable must have a value. Arguments: location, variable name, custom error message from the file.</summary>
-    public static readonly SpecRule Variable = new("compose-variable", InvalidArgument, "{0}: the variable {1} needs a value{2}");
+    public static readonly SpecRule Variable = new("compose-variable", InvalidArgument, "{0}: the required variable {1} has no value{2}");
 
     /// <summary>A service can reference only objects defined in the file. Arguments: location, object kind, key.</summary>
     public static readonly SpecRule Undefined = new(
         "compose-undefined",
         InvalidArgument,
-        "{0}: there is no {1} \"{2}\": add it to the section {1}s of the file"
+        "{0}: there is no {1} \"{2}\": add it to the top-level {1}s section"
     );
 
     /// <summary>The stack name must be valid. Arguments: name.</summary>
     public static readonly SpecRule StackName = new(
         "compose-stack-name",
         InvalidArgument,
-        "\"{0}\" is not a name for a stack: use letters, digits, '-' and '_'"
+        "\"{0}\" is not a valid stack name: use letters, digits, '-' and '_'"
     );
 
     /// <summary>Files and services must not have circular dependencies. Arguments: location, names in the cycle.</summary>
-    public static readonly SpecRule Circle = new("compose-circle", InvalidArgument, "{0}: these need each other: {1}");
+    public static readonly SpecRule Circle = new("compose-circle", InvalidArgument, "{0}: circular dependency: {1}");
 }

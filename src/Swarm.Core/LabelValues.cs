@@ -45,7 +45,7 @@ public static class LabelValues
         {
             if (label.StartsWith(prefix, StringComparison.Ordinal))
             {
-                Require(known.Contains(label), $"the label {label} is unknown: use {string.Join(" or ", known)}");
+                Require(known.Contains(label), $"unknown label {label}: use {string.Join(" or ", known)}");
             }
         }
     }

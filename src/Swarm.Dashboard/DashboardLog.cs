@@ -11,21 +11,21 @@ internal static partial class DashboardLog
     [LoggerMessage(
         EventId = 1301,
         Level = LogLevel.Error,
-        Message = "the request {Method} {Path} of the dashboard failed because of a defect in this software"
+        Message = "unhandled exception in dashboard request {Method} {Path}"
     )]
     public static partial void RequestFailed(ILogger logger, string method, string path, Exception error);
 
     [LoggerMessage(
         EventId = 1302,
         Level = LogLevel.Warning,
-        Message = "the dashboard cannot follow the cluster, and tries again: {Reason}"
+        Message = "the dashboard failed to watch the cluster and will retry: {Reason}"
     )]
     public static partial void ClusterNotFollowed(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 1303, Level = LogLevel.Information, Message = "{User} changed the cluster with the dashboard: {Message}")]
+    [LoggerMessage(EventId = 1303, Level = LogLevel.Information, Message = "{User} changed the cluster from the dashboard: {Message}")]
     public static partial void ClusterChanged(ILogger logger, string user, string message);
 
-    [LoggerMessage(EventId = 1304, Level = LogLevel.Information, Message = "{User} opened a shell in the task {Task} with the dashboard")]
+    [LoggerMessage(EventId = 1304, Level = LogLevel.Information, Message = "{User} opened a shell in task {Task} from the dashboard")]
     public static partial void ShellOpened(ILogger logger, string user, string task);
 
     [LoggerMessage(

@@ -69,7 +69,7 @@ internal sealed class DashboardServer
             await ApiResponse.WriteErrorAsync(
                 http,
                 StatusCodes.Status403Forbidden,
-                $"the name '{name}' can belong to another site. Open this page with an IP address, or allow the name: "
+                $"host name '{name}' could belong to another site. Open this page by IP address, or allow the name: "
                     + $"app.MapSwarmDashboard().RequireHost(\"{name}\")"
             );
             return;
@@ -86,7 +86,7 @@ internal sealed class DashboardServer
         await ApiResponse.WriteErrorAsync(
             http,
             StatusCodes.Status401Unauthorized,
-            "the client with which you signed in was revoked, or it has expired. Request a new client file from an administrator of the cluster"
+            "the client you signed in with has been revoked or has expired. Ask a cluster administrator for a new client file"
         );
     }
 
@@ -176,7 +176,7 @@ internal sealed class DashboardServer
         selector.NodeIds.AddRange(http.Request.Query["node"].OfType<string>());
         if (selector.CalculateSize() == 0)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the request needs the id of a service, a task or a node");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "a service, task or node ID is required");
         }
 
         var feed = new LogFeed(_client, selector, (int)http.GetNumber("tail", DefaultTail, MaxTail), _time);
@@ -209,7 +209,7 @@ internal sealed class DashboardServer
         await _access.RequireChangeAsync(http);
         if (!http.WebSockets.IsWebSocketRequest)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "open this address with a WebSocket");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "this endpoint requires a WebSocket connection");
         }
 
         string task = GetId(http);

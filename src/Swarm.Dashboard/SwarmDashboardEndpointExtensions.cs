@@ -52,7 +52,7 @@ public static class SwarmDashboardEndpointExtensions
         if (services.GetService<IServiceProviderIsService>()?.IsService(typeof(SwarmClient)) == false)
         {
             throw new InvalidOperationException(
-                "The dashboard has no connection to a cluster. Call services.AddSwarmNode(), or add a SwarmClient to the services."
+                "The dashboard requires a cluster connection. Call services.AddSwarmNode() or register a SwarmClient."
             );
         }
 

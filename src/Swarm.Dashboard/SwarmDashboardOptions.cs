@@ -59,7 +59,7 @@ public sealed class SwarmDashboardOptions
         Require(
             TraceUrl is null
                 || (TraceUrl.Contains(TraceIdPlace, StringComparison.Ordinal) && TraceUrl.Split("://") is ["http" or "https", _, ..]),
-            $"{nameof(TraceUrl)} must begin with http:// or https://, and contain {TraceIdPlace}"
+            $"{nameof(TraceUrl)} must start with http:// or https:// and contain {TraceIdPlace}"
         );
         Require(HiddenMembers.All(static name => !string.IsNullOrEmpty(name)), $"{nameof(HiddenMembers)} must not contain an empty name");
         RequireTime(MaxStreamTime, nameof(MaxStreamTime));
@@ -67,7 +67,7 @@ public sealed class SwarmDashboardOptions
     }
 
     private static void RequireTime(TimeSpan value, string name) =>
-        Require(value > TimeSpan.Zero && value <= TimeSpan.FromDays(MaxDays), $"{name} must be more than zero, and at most {MaxDays} days");
+        Require(value > TimeSpan.Zero && value <= TimeSpan.FromDays(MaxDays), $"{name} must be positive and at most {MaxDays} days");
 
     private static void Require(bool holds, string rule)
     {

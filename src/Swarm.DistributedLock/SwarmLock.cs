@@ -39,7 +39,7 @@ internal sealed partial class SwarmLock(string name, IClusterLocks locks, ILogge
         return RequireAsync(TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken));
 
         async ValueTask<IDistributedSynchronizationHandle> RequireAsync(ValueTask<IDistributedSynchronizationHandle?> attempt) =>
-            await attempt ?? throw new TimeoutException($"The lock '{name}' was not free within {timeout}.");
+            await attempt ?? throw new TimeoutException($"Failed to acquire lock '{name}' within {timeout}.");
     }
 
     private static T Block<T>(Func<ValueTask<T>> start)
@@ -60,7 +60,7 @@ internal sealed partial class SwarmLock(string name, IClusterLocks locks, ILogge
     [LoggerMessage(
         EventId = 1601,
         Level = LogLevel.Warning,
-        Message = "nobody has disposed a handle of the lock '{Name}'. It is released now, after the garbage collection of the handle"
+        Message = "a handle for lock '{Name}' was garbage collected without being disposed. Releasing the lock now"
     )]
     private static partial void HandleAbandoned(ILogger logger, string name);
 

@@ -34,7 +34,7 @@ public static class DockerEngineApiEndpointExtensions
         ArgumentNullException.ThrowIfNull(endpoints);
         if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(ClusterAccess)) == false)
         {
-            throw new InvalidOperationException("The services of the API are missing. First call services.AddDockerEngineApi().");
+            throw new InvalidOperationException("Unable to find the required services. Call services.AddDockerEngineApi() first.");
         }
 
         RouteGroupBuilder group = endpoints.MapGroup("");

@@ -41,8 +41,8 @@ public static class SwarmFusionCacheBuilderExtensions
                     if (used is not { DisableTagging: false } || hasOwnLocker || !ReferenceEquals(builder.MemoryLockerFactory, getLocks))
                     {
                         throw new InvalidOperationException(
-                            $"The backplane of the cache '{name}' needs tagging, and its own memory locker. Remove DisableTagging, TryWithAutoSetup and "
-                                + "each call that selects a memory locker."
+                            $"The backplane for cache '{name}' requires tagging and its own memory locker. "
+                                + "Remove DisableTagging, TryWithAutoSetup and any call that selects a memory locker."
                         );
                     }
 

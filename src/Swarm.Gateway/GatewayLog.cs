@@ -12,7 +12,7 @@ internal static partial class GatewayLog
     [LoggerMessage(
         EventId = 1102,
         Level = LogLevel.Error,
-        Message = "cannot update the published services. The last ones stay in use: {Reason}"
+        Message = "failed to update the published services; keeping the current routes: {Reason}"
     )]
     public static partial void ServicesNotUpdated(ILogger logger, string reason);
 
@@ -22,20 +22,20 @@ internal static partial class GatewayLog
     [LoggerMessage(
         EventId = 1104,
         Level = LogLevel.Warning,
-        Message = "the gateway cannot get the certificates. The last ones stay in use: {Reason}"
+        Message = "the gateway failed to fetch certificates; keeping the current ones: {Reason}"
     )]
     public static partial void CertificatesNotUpdated(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "the gateway cannot use the new certificate of {Host}: {Reason}")]
+    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "the gateway cannot use the new certificate for {Host}: {Reason}")]
     public static partial void CertificateNotUsable(ILogger logger, string host, string reason);
 
-    [LoggerMessage(EventId = 1106, Level = LogLevel.Information, Message = "the gateway serves HTTP at {Http} and HTTPS at {Https}")]
+    [LoggerMessage(EventId = 1106, Level = LogLevel.Information, Message = "the gateway is serving HTTP on {Http} and HTTPS on {Https}")]
     public static partial void GatewayStarted(ILogger logger, string http, string https);
 
     [LoggerMessage(
         EventId = 1107,
         Level = LogLevel.Warning,
-        Message = "requests for service {Service} return to a gateway in a loop. Set swarm.gateway.port to a port of the task that no gateway uses"
+        Message = "requests for service {Service} are looping back to a gateway. Set swarm.gateway.port to a task port that no gateway uses"
     )]
     public static partial void RequestLoops(ILogger logger, string service);
 
@@ -57,22 +57,22 @@ internal static partial class GatewayLog
     [LoggerMessage(
         EventId = 1109,
         Level = LogLevel.Warning,
-        Message = "the gateway has reached its limit of {Max} connections or requests, and ends the oldest ones of {Address}. "
-            + "For more, raise --gateway-max-connections. The process must be allowed to open four times as many files"
+        Message = "the gateway has reached its limit of {Max} connections or requests and is dropping the oldest from {Address}. To allow "
+            + "more, raise --gateway-max-connections. The open file limit must be at least four times that value"
     )]
     public static partial void LimitReached(ILogger logger, int max, string address);
 
     [LoggerMessage(
         EventId = 1110,
         Level = LogLevel.Warning,
-        Message = "the gateway waits for a leader, because it cannot read {Path}: {Reason}"
+        Message = "the gateway is waiting for a leader because it cannot read {Path}: {Reason}"
     )]
     public static partial void StateNotRead(ILogger logger, string path, string reason);
 
     [LoggerMessage(
         EventId = 1111,
         Level = LogLevel.Warning,
-        Message = "the gateway cannot save its routes and certificates in {Path}, and tries again each second: {Reason}"
+        Message = "the gateway failed to save its routes and certificates to {Path} and will retry every second: {Reason}"
     )]
     public static partial void StateNotSaved(ILogger logger, string path, string reason);
 
@@ -86,7 +86,8 @@ internal static partial class GatewayLog
     [LoggerMessage(
         EventId = 1113,
         Level = LogLevel.Warning,
-        Message = "the gateway stops, and aborts {Count} requests in progress. To wait longer than {Timeout}, set --gateway-stop-timeout"
+        Message = "the gateway is stopping and aborting {Count} in-flight requests. To wait longer than {Timeout}, set "
+            + "--gateway-stop-timeout"
     )]
     public static partial void RequestsAborted(ILogger logger, int count, string timeout);
 

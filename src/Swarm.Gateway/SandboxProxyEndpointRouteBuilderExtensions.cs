@@ -76,6 +76,6 @@ public static class SandboxProxyEndpointRouteBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         return endpoints.ServiceProvider.GetService<SwarmClient>()
-            ?? throw new InvalidOperationException("MapSandboxProxy needs a cluster. Call AddSwarmNode, or register a SwarmClient.");
+            ?? throw new InvalidOperationException("MapSandboxProxy requires a cluster. Call AddSwarmNode or register a SwarmClient.");
     }
 }

@@ -45,7 +45,7 @@ public static class SwarmGatewayServiceCollectionExtensions
                 s.GetService<SwarmClient>()
                     ?? throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,
-                        "a gateway must run in a node of the cluster. Also call AddSwarmNode"
+                        "the gateway must run on a cluster node. Call AddSwarmNode as well"
                     ),
                 s.GetService<ISwarmEndpoints>(),
                 s.GetRequiredService<GatewayTraffic>(),

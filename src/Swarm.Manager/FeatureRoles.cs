@@ -38,7 +38,7 @@ internal sealed class FeatureRoles
 
             if (feature.VitalMethods.Concat(feature.IdempotentMethods).Except(feature.Roles.Keys).FirstOrDefault() is { } unknown)
             {
-                throw new ArgumentException($"Feature '{feature.Name}' lists '{unknown}' as vital or idempotent. Add it to Roles too.");
+                throw new ArgumentException($"Feature '{feature.Name}' lists '{unknown}' as critical or idempotent. Add it to Roles too.");
             }
         }
     }

@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// </summary>
 internal static partial class ManagerLog
 {
-    [LoggerMessage(EventId = 201, Level = LogLevel.Warning, Message = "The write {Name} failed")]
+    [LoggerMessage(EventId = 201, Level = LogLevel.Warning, Message = "Store write {Name} failed")]
     public static partial void WriteFailed(ILogger logger, string name, Exception error);
 
     [LoggerMessage(EventId = 229, Level = LogLevel.Error, Message = "The {Extension} failed and will be retried in {Delay}: {Cause}")]
@@ -24,13 +24,13 @@ internal static partial class ManagerLog
     [LoggerMessage(EventId = 720, Level = LogLevel.Error, Message = "Feature '{Feature}' threw an exception in {Operation}")]
     public static partial void FeatureFailed(ILogger logger, string feature, string operation, Exception error);
 
-    [LoggerMessage(EventId = 219, Level = LogLevel.Error, Message = "Unexpected error in a stream of {Request}. The stream ends")]
+    [LoggerMessage(EventId = 219, Level = LogLevel.Error, Message = "Unexpected error in a {Request} stream. Closing the stream")]
     public static partial void StreamFailed(ILogger logger, string request, Exception error);
 
     [LoggerMessage(
         EventId = 202,
         Level = LogLevel.Error,
-        Message = "The initial cluster data could not be written to the store. Restart this manager to try again"
+        Message = "Failed to write the initial cluster data to the store. Restart this manager to try again"
     )]
     public static partial void BootstrapFailed(ILogger logger, Exception error);
 

@@ -22,7 +22,7 @@ internal static class OptionCheck
         if (!(value >= min && value <= max))
         {
             throw new ArgumentException(
-                string.Create(CultureInfo.InvariantCulture, $"{name} must be from {min} to {max}, but it is {value}."),
+                string.Create(CultureInfo.InvariantCulture, $"{name} must be between {min} and {max}, but it is {value}."),
                 name
             );
         }

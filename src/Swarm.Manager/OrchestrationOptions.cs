@@ -55,7 +55,7 @@ internal sealed class OrchestrationOptions
 
         if (UpdateStartTimeout <= TimeSpan.Zero)
         {
-            throw new ArgumentException($"{nameof(UpdateStartTimeout)} is {UpdateStartTimeout}; set it to more than 0.");
+            throw new ArgumentException($"{nameof(UpdateStartTimeout)} is {UpdateStartTimeout}; set it to a value greater than 0.");
         }
 
         if (MaxServiceRevisions < 2)

@@ -202,7 +202,8 @@ public sealed class SwarmManager : IAsyncDisposable
             if (Kinds.DescribeMissing(Writer.Committed) is { Length: > 0 } missing)
             {
                 problems.Add(
-                    $"this manager lacks {missing}, which the cluster uses. Register it on every manager, with its package's Add method or AddManagerFeature"
+                    $"this manager is missing {missing}, which the cluster uses. "
+                        + "Register it on every manager, with its package's Add method or AddManagerFeature"
                 );
             }
 
@@ -299,7 +300,7 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         if (_started)
         {
-            throw new InvalidOperationException("The manager was already started. Create a new SwarmManager to start again.");
+            throw new InvalidOperationException("The manager has already been started. Create a new SwarmManager to start again.");
         }
 
         _started = true;

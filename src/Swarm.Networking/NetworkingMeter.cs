@@ -17,7 +17,7 @@ internal static class NetworkingMeter
     private static readonly Histogram<double> ReconcileDuration = Meter.CreateHistogram(
         "swarm.networking.reconcile.duration",
         "s",
-        "Time to compare the desired state with the kernel and to change it",
+        "Time taken to reconcile the kernel configuration with the desired state",
         null,
         Durations
     );
@@ -25,19 +25,19 @@ internal static class NetworkingMeter
     private static readonly Counter<long> Changes = Meter.CreateCounter<long>(
         "swarm.networking.changes",
         "{change}",
-        "Changes of the kernel's configuration"
+        "Kernel configuration changes"
     );
 
     private static readonly Counter<long> Failures = Meter.CreateCounter<long>(
         "swarm.networking.failures",
         "{failure}",
-        "Changes that the kernel rejected; they are tried again"
+        "Changes that the kernel rejected and that will be retried"
     );
 
     private static readonly Counter<long> Queries = Meter.CreateCounter<long>(
         "swarm.networking.dns.queries",
         "{query}",
-        "DNS queries of tasks"
+        "DNS queries from tasks"
     );
 
     private static readonly Counter<long> UnresolvedQueries = Meter.CreateCounter<long>(

@@ -12,7 +12,8 @@ namespace Swarm.Hosting;
 [Experimental("SWARM001")]
 public static class MessageJson
 {
-    internal const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
+    internal const string NeedsReflection =
+        "Reflection-based JSON serialization is required here. Use the overload that takes a JsonTypeInfo.";
 
     private const int EscapeLength = 6;
 
@@ -109,7 +110,8 @@ public static class MessageJson
         if (value.GetType() != type)
         {
             throw new ArgumentException(
-                $"A {value.GetType().Name} would arrive as a {type.Name}, without its own members. Add [JsonDerivedType] to {type.Name}."
+                $"A {value.GetType().Name} would be deserialized as a {type.Name}, losing its own members. "
+                    + $"Add [JsonDerivedType] to {type.Name}."
             );
         }
     }

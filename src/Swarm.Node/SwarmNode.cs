@@ -224,7 +224,7 @@ public class SwarmNode : IAsyncDisposable
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"only a manager with a log on disk can continue alone. The state of this node is {Life.State}"
+                    $"only a manager with a log on disk can force a new cluster. This node's state is {Life.State}"
                 );
             }
 
@@ -237,7 +237,7 @@ public class SwarmNode : IAsyncDisposable
                 await Life.PauseAsync();
                 if (!Life.CanEnter)
                 {
-                    throw new OperationCanceledException("another call stopped the node, or started it again");
+                    throw new OperationCanceledException("another call stopped or restarted the node");
                 }
 
                 isEntering = true;
@@ -409,7 +409,7 @@ public class SwarmNode : IAsyncDisposable
             if (!_isStarted || _stopped is not null)
             {
                 throw new InvalidOperationException(
-                    "the node is not running. Call StartAsync first, and do not use the node after it was stopped."
+                    "the node is not running. Call StartAsync first, and do not use the node after it has stopped."
                 );
             }
 

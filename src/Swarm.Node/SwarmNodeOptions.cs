@@ -159,36 +159,37 @@ public sealed class SwarmNodeOptions
         Require(StateDirectory.Length > 0, "the state directory is missing. Set --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).");
         Require(
             !Cluster.IsOptional || (!hasAddress && !hasToken),
-            "SwarmNodeOptions.Cluster.IsOptional has no effect together with JoinAddress or JoinToken. "
-                + "Call SwarmNode.JoinAsync instead."
+            "SwarmNodeOptions.Cluster.IsOptional cannot be combined with JoinAddress or JoinToken. Call SwarmNode.JoinAsync instead."
         );
         Require(
             Peers.Count > 0 || string.IsNullOrWhiteSpace(Secret),
-            "SwarmNodeOptions.Secret is set, but Peers is empty, so this node would create its own cluster. "
-                + "Set Peers to the machines of the cluster, or remove the secret."
+            "SwarmNodeOptions.Secret is set but Peers is empty, so this node would create its own cluster. "
+                + "Set Peers to the cluster's machines, or remove the secret."
         );
         if (Peers.Count > 0)
         {
             PeerList.Validate(Peers);
             Require(
                 !Cluster.IsOptional && !hasAddress && !hasToken,
-                "SwarmNodeOptions.Peers replaces JoinAddress, JoinToken and IsOptional of SwarmNodeOptions.Cluster. Remove these options."
+                "SwarmNodeOptions.Peers cannot be combined with JoinAddress, JoinToken or IsOptional in SwarmNodeOptions.Cluster. "
+                    + "Remove those options."
             );
             Require(
                 Secret?.Trim().Length >= MinSecretLength,
-                $"SwarmNodeOptions.Peers needs a Secret of at least {MinSecretLength} characters, the same on all machines. "
-                    + "To create one, run 'openssl rand -hex 32'."
+                $"SwarmNodeOptions.Peers requires a Secret of at least {MinSecretLength} characters, identical on all machines. "
+                    + "To generate one, run 'openssl rand -hex 32'."
             );
             Require(
                 string.IsNullOrWhiteSpace(Cluster.PreviousSecret) || Cluster.PreviousSecret.Trim().Length >= MinSecretLength,
-                $"SwarmNodeOptions.Cluster.PreviousSecret has fewer than {MinSecretLength} characters. Set it to the former Secret, or remove it."
+                $"SwarmNodeOptions.Cluster.PreviousSecret has fewer than {MinSecretLength} characters. "
+                    + "Set it to the previous Secret, or remove it."
             );
         }
 
         Require(Cluster.MinPeers is >= 1 and <= MaxManagers, $"SwarmNodeOptions.Cluster.MinPeers must be from 1 to {MaxManagers}.");
         Require(
             Cluster.MinPeers == NodeClusterOptions.DefaultMinPeers || Peers.Count == 1,
-            "SwarmNodeOptions.Cluster.MinPeers has an effect only if Peers is one DNS name. Remove MinPeers, or set Peers to such a name."
+            "SwarmNodeOptions.Cluster.MinPeers applies only when Peers is a single DNS name. Remove MinPeers, or set Peers to a DNS name."
         );
         Require(
             Cluster.FoundingHosts.Count == 0 || Peers.Count > 0,
@@ -196,11 +197,12 @@ public sealed class SwarmNodeOptions
         );
         Require(
             Storage.IsEphemeral != true || Peers.Count > 0,
-            "SwarmNodeOptions.Storage.IsEphemeral needs Peers, with which a new host finds the cluster. Set Peers and Secret, or remove IsEphemeral."
+            "SwarmNodeOptions.Storage.IsEphemeral requires Peers so that a new host can find the cluster. "
+                + "Set Peers and Secret, or remove IsEphemeral."
         );
         Require(
             Cluster.CanVote || Peers.Count > 0 || hasAddress,
-            "SwarmNodeOptions.Cluster.CanVote is false, so this node cannot create a cluster. Set Peers to the hosts that vote."
+            "SwarmNodeOptions.Cluster.CanVote is false, so this node cannot create a cluster. Set Peers to the voting hosts."
         );
         if (hasAddress)
         {
@@ -220,8 +222,8 @@ public sealed class SwarmNodeOptions
         {
             Require(
                 hasAddress,
-                "there is a join token, but no address of a manager to join. "
-                    + "Set --join-addr HOST:PORT (in C#: SwarmNodeOptions.Cluster.JoinAddress)."
+                "a join token is set, but the address of the manager to join is missing. Set --join-addr HOST:PORT (in C#: "
+                    + "SwarmNodeOptions.Cluster.JoinAddress)."
             );
             _ = Swarm.Rpc.JoinToken.Parse(Cluster.JoinToken!);
         }
@@ -240,11 +242,13 @@ public sealed class SwarmNodeOptions
 
         Require(
             Cluster.Managers is null or 0 or 1 or 3 or 5 or 7,
-            $"SwarmNodeOptions.Cluster.Managers is {Cluster.Managers}. Set it to 0, 1, 3, 5 or 7. With 3 managers, one can fail. With 5 managers, two can fail."
+            $"SwarmNodeOptions.Cluster.Managers is {Cluster.Managers}. Set it to 0, 1, 3, 5 or 7. "
+                + "Three managers tolerate one failure, and five tolerate two."
         );
         Require(
             string.IsNullOrEmpty(Placement.ReservedFor) || ReservedNodes.IsName(Placement.ReservedFor),
-            "--reserved-for (in C#: SwarmNodeOptions.Placement.ReservedFor) must have up to 63 letters, digits, '-' and '_'."
+            "--reserved-for (in C#: SwarmNodeOptions.Placement.ReservedFor) must be at most 63 characters and contain only letters, "
+                + "digits, '-' and '_'."
         );
         _ = NodeResourceText.Parse(Placement.GenericResources);
         AddressPoolRules.Validate(NewCluster.AddressPools, NewCluster.SubnetSize);
@@ -252,8 +256,8 @@ public sealed class SwarmNodeOptions
         int socketBytes = System.Text.Encoding.UTF8.GetByteCount(Addresses.ControlSocket ?? "");
         Require(
             socketBytes <= MaxSocketPath,
-            $"the path of the control socket has {socketBytes} bytes, but the limit is {MaxSocketPath}. "
-                + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.Addresses.ControlSocket)."
+            $"the control socket path is {socketBytes} bytes, but the limit is {MaxSocketPath}. Set a shorter path: "
+                + "--listen-control-api PATH (in C#: SwarmNodeOptions.Addresses.ControlSocket)."
         );
         Require(Storage.LockTimeout >= TimeSpan.Zero, "SwarmNodeOptions.Storage.LockTimeout must not be negative");
         Require(Addresses.HttpPort is >= 0 and <= ushort.MaxValue, "SwarmNodeOptions.Addresses.HttpPort must be from 0 to 65535");

@@ -150,7 +150,7 @@ public static class SwarmNodeServiceCollectionExtensions
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 "the node has no executor and no work. Call UseDockerExecutor() or UseProcessExecutor() on the result of AddSwarmNode(…), "
-                    + "or add a queue, other work or the broadcast."
+                    + "or add a queue, other work or broadcast."
             );
         }
 

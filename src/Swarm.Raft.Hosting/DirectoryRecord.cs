@@ -123,7 +123,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         bool hasStarted = found.State.HardState is { Term: > 1 } or { IsRepairing: true };
         if (hasOthers && hasStarted && record is null or { Id: 0 })
         {
-            throw new LogCorruptedException(Path.Combine(directory, FileName), 0, "this file is missing, or older than the log");
+            throw new LogCorruptedException(Path.Combine(directory, FileName), 0, "this file is missing or older than the log");
         }
 
         if (record is null)
@@ -162,9 +162,9 @@ internal sealed record DirectoryRecord(ulong Directory)
             throw new LogCorruptedException(
                 directory,
                 0,
-                $"it contains the log of another member than {Id}",
+                $"it contains the log of a member other than {Id}",
                 LogProblem.OtherMember,
-                "Delete the directory, then start this program again."
+                "Delete the directory, then restart this application."
             );
         }
 
@@ -189,7 +189,9 @@ internal sealed record DirectoryRecord(ulong Directory)
             ReadOnlyMemory<byte> encoded = from.ReadBytes();
             uint sum = from.ReadUInt32();
             from.End();
-            return sum == Crc32C.Append(Crc32C.Start, encoded.Span) ? Decode(encoded) : throw new FormatException("its checksum is wrong");
+            return sum == Crc32C.Append(Crc32C.Start, encoded.Span) ? Decode(encoded) : throw new FormatException(
+                "its checksum does not match"
+            );
         }
         catch (FormatException e)
         {
@@ -247,7 +249,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         var from = new LittleEndianReader(data);
         if (from.ReadUInt32() != Magic || from.ReadByte() != Version)
         {
-            throw new FormatException("it was written by another version of this program");
+            throw new FormatException("it was written by a different version of this application");
         }
 
         var record = new DirectoryRecord(from.ReadUInt64())

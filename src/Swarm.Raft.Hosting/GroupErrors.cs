@@ -11,17 +11,17 @@ internal static class GroupErrors
     {
         if (failure is RaftStateException)
         {
-            return $"If a majority of the other members is healthy, delete the directory '{directory}' and start this program again. "
-                + "It then returns as a new member and receives the state.";
+            return $"If a majority of the other members is healthy, delete the directory '{directory}' and restart this application. "
+                + "It will rejoin as a new member and receive the state.";
         }
 
         if (isInApply)
         {
-            return "The state machine has thrown this exception. The command stays in the log, so each member stops at it, also after a restart. "
-                + "Change Apply so that it handles this command, then start the new program on all members.";
+            return "The state machine threw this exception. The command remains in the log, so every member will stop at it, "
+                + "even after a restart. Fix Apply so that it handles this command, then deploy the new version to all members.";
         }
 
-        return "Correct the cause, then start this program again.";
+        return "Fix the cause, then restart this application.";
     }
 
     /// <summary>Explains why a member with an empty directory has not started yet, and what to do.</summary>
@@ -31,30 +31,30 @@ internal static class GroupErrors
         MemberReport[] group = [.. start.Reports.Values.Where(static r => r.Record.Id != 0)];
         if (group.Length > 0 && group.All(static r => r.Leader == 0))
         {
-            return "The group has no leader now. This program returns when a majority of the other members runs.";
+            return "The group currently has no leader. This member will rejoin once a majority of the other members are running.";
         }
 
         if (options.Join)
         {
-            return $"It joins a group after a call of {add} on another member.";
+            return $"It will join a group when {add} is called on another member.";
         }
 
         if (group.Length == 0 && (start.Record.KnowsGroup || start.Reports.Values.Any(static r => r.Record.KnowsGroup)))
         {
-            return "A group with data responded before, but does not respond now. Start the programs of its members. "
-                + "If its data is lost, stop all programs, delete the directories of all members, and start the programs again.";
+            return "A group with existing data responded earlier but is no longer responding. Start its members. "
+                + "If its data has been lost, stop all members, delete their directories, and restart them.";
         }
 
         if (start.Missing.Count == 0 && group.Length == 0)
         {
-            return "It starts in a moment.";
+            return "It will start shortly.";
         }
 
         return group.Length > 0
-            ? $"The group exists, but member {options.Id} was removed from it. To add this program again, start it with a new id, "
+            ? $"The group exists, but member {options.Id} was removed from it. To add it again, start it with a new ID, "
                 + "an empty directory and Join = true, and call AddMemberAsync on another member."
-            : "The first start of a group needs all its members once. These did not respond yet: "
-                + $"{string.Join(", ", start.Missing.Select(id => $"{id} ({options.Members[id]})"))}. Start their programs, or check the network.";
+            : "All members must be running when a group starts for the first time. These members have not responded yet: "
+                + $"{string.Join(", ", start.Missing.Select(id => $"{id} ({options.Members[id]})"))}. Start them, or check the network.";
     }
 
     /// <summary>Describes a group that has permanently lost quorum.</summary>
@@ -73,17 +73,17 @@ internal static class GroupErrors
                 .Except(lost)
                 .Except(reports.Select(static r => r.Record.Id)),
         ];
-        return $"The Raft group '{group}' has stopped: the directories of the members {string.Join(", ", lost)} were lost, "
-            + "and the others are no majority. "
+        return $"The Raft group '{group}' has stopped: the directories of members {string.Join(", ", lost)} were lost, "
+            + "and the remaining members do not form a quorum. "
             + (
                 silent.Length == 0
                     ? ""
-                    : $"First start the programs of the members {string.Join(", ", silent)}, which can have later entries. "
+                    : $"First start members {string.Join(", ", silent)}, which may have newer entries. "
             )
-            + "If one of the lost directories still exists, put it back and start its program again. "
-            + $"Otherwise, start the program of member {best.ConfiguredId}, which has the latest state, "
+            + "If one of the lost directories still exists, restore it and restart that member. "
+            + $"Otherwise, start member {best.ConfiguredId}, which has the latest state, "
             + $"with ForceNewGroup = \"{best.Record.History.ToString("x", CultureInfo.InvariantCulture)}\". "
-            + "Then add the other members again with new ids.";
+            + "Then add the other members again with new IDs.";
     }
 
     /// <summary>Describes a group without a leader.</summary>
@@ -96,7 +96,8 @@ internal static class GroupErrors
         ulong[] missing = [.. unreachable.Intersect(all)];
         string ids = string.Join(", ", missing);
         return missing.Length == 0
-            ? $"The Raft group '{group}' has no leader now. Try again later."
-            : $"The Raft group '{group}' has no leader now, and {missing.Length} of its {all.Length} members cannot be reached: {ids}. Start their programs, or check the network.";
+            ? $"The Raft group '{group}' currently has no leader. Try again later."
+            : $"The Raft group '{group}' currently has no leader, and {missing.Length} of its {all.Length} members cannot be reached: "
+                + $"{ids}. Start them, or check the network.";
     }
 }

@@ -9,7 +9,7 @@ internal static partial class GroupLog
     [LoggerMessage(
         EventId = 801,
         Level = LogLevel.Information,
-        Message = "Member {Member} of the Raft group {Group} has started in {Directory}"
+        Message = "Member {Member} of the Raft group {Group} started in {Directory}"
     )]
     public static partial void MemberStarted(ILogger logger, ulong member, string group, string directory);
 
@@ -36,7 +36,7 @@ internal static partial class GroupLog
     [LoggerMessage(
         EventId = 806,
         Level = LogLevel.Warning,
-        Message = "Member {Member} was removed from the Raft group {Group}. This program no longer receives changes"
+        Message = "Member {Member} was removed from the Raft group {Group}. It will no longer receive changes"
     )]
     public static partial void MemberRemoved(ILogger logger, ulong member, string group);
 
@@ -51,7 +51,7 @@ internal static partial class GroupLog
         EventId = 808,
         Level = LogLevel.Warning,
         Message = "The directory {Directory} of member {Member} of the Raft group {Group} was lost. "
-            + "This program returns as member {NewMember} and receives the state from the other members"
+            + "It is rejoining as member {NewMember} and will receive the state from the other members"
     )]
     public static partial void DirectoryLost(ILogger logger, string directory, ulong member, string group, ulong newMember);
 
@@ -61,8 +61,8 @@ internal static partial class GroupLog
     [LoggerMessage(
         EventId = 812,
         Level = LogLevel.Error,
-        Message = "Raft group {Group}: {File} is damaged: {Finding}. This member receives the log from the others, and does not vote until then. "
-            + "The old files are in {OldLog}. Check the disk, and delete them when the group is healthy"
+        Message = "Raft group {Group}: {File} is corrupt: {Finding}. This member will not vote until it has restored the log from the "
+            + "other members. The old files are in {OldLog}. Check the disk, and delete them once the group is healthy"
     )]
     public static partial void LogDamaged(ILogger logger, string group, string file, string finding, string oldLog);
 
@@ -72,8 +72,8 @@ internal static partial class GroupLog
     [LoggerMessage(
         EventId = 818,
         Level = LogLevel.Information,
-        Message = "Member {Member} of the Raft group {Group} is running alone and has opened no port, so its state is not replicated. "
-            + "To run a cluster, set RaftGroupOptions.Members"
+        Message = "Member {Member} of the Raft group {Group} is running alone and is not listening on a port, "
+            + "so its state is not replicated. To run a cluster, set RaftGroupOptions.Members"
     )]
     public static partial void RunningAlone(ILogger logger, ulong member, string group);
 
@@ -83,7 +83,7 @@ internal static partial class GroupLog
     [LoggerMessage(
         EventId = 811,
         Level = LogLevel.Error,
-        Message = "Raft group {Group}: unexpected error while this member published its new address"
+        Message = "Raft group {Group}: unexpected error while publishing this member's new address"
     )]
     public static partial void AddressNotPublished(ILogger logger, string group, Exception error);
 }

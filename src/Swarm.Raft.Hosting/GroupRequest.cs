@@ -111,7 +111,7 @@ internal readonly record struct ReplaceRequest(ulong Id, ulong ConfiguredId, str
     internal static ReplaceRequest Decode(ReadOnlySpan<byte> data) =>
         data.Length < HeadBytes
             ? throw new InvalidOperationException(
-                "The request to replace a member is incomplete. Use the same version of Swarm.Raft.Hosting on all members."
+                "The request to replace a member is truncated. Use the same version of Swarm.Raft.Hosting on all members."
             )
             : new ReplaceRequest(
                 BinaryPrimitives.ReadUInt64LittleEndian(data),

@@ -84,7 +84,7 @@ public partial class RaftGroup
 
         if (memberId == 0 && node.Members.Voters is [var only] && only == Id)
         {
-            throw new RaftException($"The Raft group '{Name}' has no other voter. Add one first.", RaftErrorCode.InvalidChange);
+            throw new RaftException($"The Raft group '{Name}' has no other voting member. Add one first.", RaftErrorCode.InvalidChange);
         }
 
         try

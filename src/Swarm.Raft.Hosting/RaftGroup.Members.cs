@@ -31,8 +31,9 @@ public partial class RaftGroup
         if (!Options.Members.ContainsKey(Options.Id))
         {
             throw new InvalidOperationException(
-                $"The Raft group '{Name}' has no port for other members. Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{Options.Id}] to the "
-                    + "address of this member, and start this program again."
+                $"The Raft group '{Name}' is not listening for other members. "
+                + $"Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{Options.Id}] to this member's address and restart "
+                    + "this application."
             );
         }
 
@@ -41,7 +42,7 @@ public partial class RaftGroup
         if (Machine.Addresses.IsRemoved(id))
         {
             throw new ArgumentException(
-                $"member {id} was removed from the group, and its id must not be used again. Use a new id and an empty directory.",
+                $"member {id} was removed from the group, and its ID cannot be reused. Use a new ID and an empty directory.",
                 nameof(id)
             );
         }
@@ -99,8 +100,7 @@ public partial class RaftGroup
             if (MemberStart.IsReplacement(newId))
             {
                 throw new ArgumentException(
-                    $"member {id} lost its directory, and its program returned as member {newId}. "
-                        + $"To remove this program, remove member {newId}.",
+                    $"member {id} lost its directory and rejoined as member {newId}. To remove it, remove member {newId}.",
                     nameof(id)
                 );
             }
@@ -134,7 +134,7 @@ public partial class RaftGroup
             if (MembershipRules.IsLastVoter(status, node.Id))
             {
                 throw new RaftException(
-                    $"Member {node.Id} is the last member that can vote, so it cannot be removed. Add another member first.",
+                    $"Member {node.Id} is the last voting member, so it cannot be removed. Add another member first.",
                     RaftErrorCode.InvalidChange
                 );
             }
@@ -142,7 +142,7 @@ public partial class RaftGroup
             // Leave the removal to the next leader. If no other member is active, the caller retries.
             StartTransfer(node, status);
             throw new RaftException(
-                $"Member {node.Id} is the leader, and no other member could replace it in time. Try again later.",
+                $"Member {node.Id} is the leader, and no other member took over leadership in time. Try again later.",
                 RaftErrorCode.Busy,
                 node.Id
             );
@@ -161,7 +161,8 @@ public partial class RaftGroup
             // Another call removed this member while it was being added. Without this check, it could be added back, or AddMemberAsync
             // could retry forever.
             throw new RaftException(
-                $"Member {change.NodeId} was removed from the Raft group '{Name}', and its id must not be used again. Use a new id and an empty directory.",
+                $"Member {change.NodeId} was removed from the Raft group '{Name}', and its ID cannot be reused. "
+                    + "Use a new ID and an empty directory.",
                 RaftErrorCode.InvalidChange
             );
         }
@@ -169,7 +170,8 @@ public partial class RaftGroup
         if (!keepsQuorum)
         {
             throw new RaftException(
-                $"After this change, too few of the members {string.Join(", ", voters)} would be reachable for a majority. First start their programs.",
+                $"After this change, too few of members {string.Join(", ", voters)} would be reachable to form a quorum. "
+                    + "Start the unreachable members first.",
                 RaftErrorCode.ChangeNotAllowed,
                 node.Id
             );

@@ -106,7 +106,7 @@ public partial class RaftGroup
         using GroupCall call = BeginCall(stop);
         if (command.IsEmpty || command.Length > MaxCommandBytes)
         {
-            throw new ArgumentException($"A command must have 1 to {MaxCommandBytes} bytes, not {command.Length}.", nameof(command));
+            throw new ArgumentException($"A command must be 1 to {MaxCommandBytes} bytes long, not {command.Length}.", nameof(command));
         }
 
         if (!isTyped && TypedCommands.IsTyped(StateMachine))
@@ -146,9 +146,9 @@ public partial class RaftGroup
         {
             CommandStatus.Applied => outcome[1..],
             CommandStatus.IdConflict => throw new ArgumentException(
-                $"A command with the id '{commandId}' was already applied, but its content differs from this one. Nothing was applied now. "
-                    + "If this is the same operation, do not retry it under a new id, which would apply it twice. "
-                    + "Use a new id only for a different operation.",
+                $"A command with ID '{commandId}' was already applied, but its content differs from this one. "
+                    + "This command was not applied. If this is the same operation, do not retry it under a new ID, "
+                    + "which would apply it twice. Use a new ID only for a different operation.",
                 nameof(commandId)
             ),
             CommandStatus.InvalidResult => throw new InvalidOperationException(

@@ -301,9 +301,9 @@ public partial class RaftGroup
         if (report.Record.Id != id || report.Record.History != _start.Record.History)
         {
             throw new RaftException(
-                $"The program at {address} cannot join the Raft group '{Name}' as member {id}: its id is {report.ConfiguredId}, "
-                    + $"and it {(report.Record.Id == 0 ? "does not wait for a group" : "is already a member of a group")}. "
-                    + $"Start it with {nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory.",
+                $"The process at {address} cannot join the Raft group '{Name}' as member {id}: its ID is {report.ConfiguredId}, "
+                + $"and it {(report.Record.Id == 0 ? "is not waiting to join a group" : "is already a member of a group")}. Start it with "
+                    + $"{nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory.",
                 RaftErrorCode.InvalidChange
             );
         }
@@ -390,7 +390,7 @@ public partial class RaftGroup
         byte[] address = RaftAddresses.CreateChange(ConfChangeType.AddNode, request.Id, request.Address).Context.ToArray();
         ConfChangeV2 next = MembershipRules.Replace(status, request.Id, lost, address)
             ?? throw new RaftException(
-                $"Member {request.Id} has not received the state yet, or the old member still runs.",
+                $"Member {request.Id} has not received the state yet, or the old member is still running.",
                 RaftErrorCode.ChangeNotAllowed,
                 node.Id
             );

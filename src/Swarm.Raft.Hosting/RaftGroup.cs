@@ -83,7 +83,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     {
         if (_disk is not null)
         {
-            throw new InvalidOperationException($"The Raft group '{Name}' was already started. Create a new object for each start.");
+            throw new InvalidOperationException($"The Raft group '{Name}' has already been started. Create a new instance to restart it.");
         }
 
         TypedCommands.CheckSnapshots(StateMachine);
@@ -201,8 +201,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         if (_node is { IsRepairing: true })
         {
             return HealthCheckResult.Degraded(
-                $"The log of this member of the Raft group '{Name}' was damaged. It does not vote until it has received the log again. "
-                    + "This needs a majority without this member, so stop no other member now."
+                $"This member of the Raft group '{Name}' had a corrupt log and will not vote until the log is restored. "
+                    + "That requires a quorum without this member, so do not stop any other member now."
             );
         }
 

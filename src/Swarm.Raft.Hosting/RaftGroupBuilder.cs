@@ -31,7 +31,7 @@ public sealed class RaftGroupBuilder
         if (Services.Any(s => s.IsKeyedService && s.ServiceType == typeof(IRaftStateMachine) && Name.Equals(s.ServiceKey)))
         {
             throw new InvalidOperationException(
-                $"The Raft group '{Name}' already has a state machine. Call AddStateMachine once for each group."
+                $"The Raft group '{Name}' already has a state machine. Call AddStateMachine once per group."
             );
         }
 

@@ -87,20 +87,20 @@ public sealed class RaftGroupOptions
             errors,
             RequestTimeout >= TimeSpan.FromMilliseconds(1) && RequestTimeout <= TimeSpan.FromHours(1),
             nameof(RequestTimeout),
-            "must be from 1 ms to 1 h"
+            "must be between 1 ms and 1 h"
         );
         Check(
             errors,
             Members.ContainsKey(Id) || (Members.Count == 0 && !Join && Listen is null),
             nameof(Members),
-            $"must contain the address of this member, for example [{Id}] = \"10.0.0.1:7001\""
+            $"must contain this member's address, for example [{Id}] = \"10.0.0.1:7001\""
         );
-        Check(errors, !Members.ContainsKey(0), nameof(Members), "contains the id 0, which is not valid");
+        Check(errors, !Members.ContainsKey(0), nameof(Members), "must not contain ID 0");
         Check(
             errors,
             Members.Values.Distinct(StringComparer.OrdinalIgnoreCase).Count() == Members.Count,
             nameof(Members),
-            "contains the same address twice"
+            "contains a duplicate address"
         );
         foreach ((ulong id, string address) in Members)
         {

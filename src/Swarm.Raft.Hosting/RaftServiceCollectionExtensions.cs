@@ -33,7 +33,7 @@ public static class RaftServiceCollectionExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         if (services.Any(s => s.IsKeyedService && s.ServiceType == typeof(RaftGroup) && name.Equals(s.ServiceKey)))
         {
-            throw new ArgumentException($"There is already a Raft group with the name '{name}'. Use another name.", nameof(name));
+            throw new ArgumentException($"A Raft group named '{name}' is already registered. Use a different name.", nameof(name));
         }
 
         configure ??= options =>

@@ -83,7 +83,7 @@ public sealed class RaftTlsOptions
                 errors,
                 Authority is null,
                 $"Tls.{nameof(AuthorityPath)}",
-                "and Authority are both set. Remove one of them"
+                $"and {nameof(Authority)} are both set. Remove one of them"
             );
             RaftGroupOptions.Try(errors, $"Tls.{nameof(AuthorityPath)} '{authority}'", () =>
                 _loadedAuthority = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(ApplicationFolders.Resolve(authority)))

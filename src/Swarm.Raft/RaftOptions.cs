@@ -103,9 +103,9 @@ public sealed class RaftOptions
         Check(
             ElectionTicks > HeartbeatTicks && ElectionTicks <= 10_000,
             nameof(ElectionTicks),
-            "must be more than HeartbeatTicks, up to 10000"
+            "must be greater than HeartbeatTicks and at most 10000"
         );
-        Check(MinHeartbeatIntervals is >= 0 and <= 100, nameof(MinHeartbeatIntervals), "must be from 0 to 100");
+        Check(MinHeartbeatIntervals is >= 0 and <= 100, nameof(MinHeartbeatIntervals), "must be between 0 and 100");
         Check(MaxPreVoteRounds >= 0, nameof(MaxPreVoteRounds), "must not be negative");
         Check(MaxMessageBytes >= 0, nameof(MaxMessageBytes), "must not be negative");
         Check(MaxApplyBytes >= 0, nameof(MaxApplyBytes), "must not be negative");
@@ -116,7 +116,7 @@ public sealed class RaftOptions
         Check(
             ReadMode == ReadMode.Quorum || (CheckQuorum && ElectionTicks >= 4),
             nameof(ReadMode),
-            "can be Lease only with CheckQuorum and ElectionTicks of at least 4"
+            "can be Lease only if CheckQuorum is enabled and ElectionTicks is at least 4"
         );
     }
 

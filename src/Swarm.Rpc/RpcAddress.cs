@@ -78,7 +78,7 @@ public static class RpcAddress
     {
         if (path.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the path of the control socket is empty");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the control socket path is empty");
         }
 
         string full = Path.GetFullPath(path);
@@ -87,7 +87,7 @@ public static class RpcAddress
             ? new UnixDomainSocketEndPoint(full)
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the path of the control socket has {length} bytes, but the limit is {MaxSocketPath}. Use a shorter path than {full}."
+                $"the control socket path is {length} bytes, but the limit is {MaxSocketPath}. Use a shorter path than {full}."
             );
     }
 }

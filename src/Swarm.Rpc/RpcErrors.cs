@@ -214,9 +214,9 @@ public static class RpcErrors
         }
 
         return IsGracefulClose(status)
-            ? "the manager closed the connection because it is stopping or changing its role. "
-                + "Your change may already be applied. Check before you try again."
-            : $"the connection broke: {cause.Message.ReplaceLineEndings(" ")}";
+            ? "the manager closed the connection because it is stopping or changing its role. Your change may already have been applied. "
+                + "Check before you retry."
+            : $"the connection was lost: {cause.Message.ReplaceLineEndings(" ")}";
     }
 }
 

@@ -11,7 +11,7 @@ namespace Swarm.Rpc.Internal;
 public static partial class RpcLog
 {
     /// <summary>Logs the address that an API is listening on.</summary>
-    [LoggerMessage(EventId = 401, Level = LogLevel.Information, Message = "{Api} listens on {Address}")]
+    [LoggerMessage(EventId = 401, Level = LogLevel.Information, Message = "{Api} is listening on {Address}")]
     public static partial void RemoteListens(ILogger logger, string api, System.Net.IPEndPoint? address);
 
     /// <summary>Logs the control socket path.</summary>
@@ -36,7 +36,7 @@ public static partial class RpcLog
     [LoggerMessage(
         EventId = 407,
         Level = LogLevel.Debug,
-        Message = "closed a connection of {Peer}: too many connections without a certificate"
+        Message = "closed a connection from {Peer}: too many unauthenticated connections"
     )]
     public static partial void ExcessConnection(ILogger logger, System.Net.EndPoint? peer);
 }

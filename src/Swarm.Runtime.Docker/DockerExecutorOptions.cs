@@ -142,13 +142,13 @@ public sealed class DockerExecutorOptions
         Check(
             CertificateDirectory is null || (Path.IsPathFullyQualified(CertificateDirectory) && Endpoint?.Scheme != "http"),
             nameof(CertificateDirectory),
-            "must be an absolute path, and Endpoint not plain http"
+            "must be an absolute path and cannot be used with a plain http Endpoint"
         );
         Check(
             ApiVersion is null
                 || (Version.TryParse(ApiVersion, out Version? version) && version >= new Version(1, 24) && version.Build < 0),
             nameof(ApiVersion),
-            "must be like 1.41, at least 1.24"
+            "must be a version such as 1.41, and at least 1.24"
         );
         Check(
             ToolsImage is { Length: > 0 } && Core.Internal.ImageReference.FindProblem(ToolsImage) is null,
@@ -165,22 +165,22 @@ public sealed class DockerExecutorOptions
             "must be an absolute path"
         );
         Check(ApiSocket is null || Path.IsPathFullyQualified(ApiSocket), nameof(ApiSocket), "must be an absolute path");
-        Check(SecretsDirectory is null || OperatingSystem.IsLinux(), nameof(SecretsDirectory), "needs Linux. Remove it");
-        Check(ApiSocket is null || OperatingSystem.IsLinux(), nameof(ApiSocket), "needs Linux. Remove it");
+        Check(SecretsDirectory is null || OperatingSystem.IsLinux(), nameof(SecretsDirectory), "is only supported on Linux. Remove it");
+        Check(ApiSocket is null || OperatingSystem.IsLinux(), nameof(ApiSocket), "is only supported on Linux. Remove it");
         Check(AllowedRuntimes.All(ContainerSettings.IsName), nameof(AllowedRuntimes), "must contain names such as runsc");
         Check(AllowedDevices.All(SharedDevice.IsSource), nameof(AllowedDevices), "must contain exact paths such as /dev/fuse");
         Check(
             SandboxDiskLimitBytes == 0 || ContainerSettings.IsDiskLimit(SandboxDiskLimitBytes),
             nameof(SandboxDiskLimitBytes),
-            "must be 0, or from 1 MiB to 1 PiB"
+            "must be 0 or between 1 MiB and 1 PiB"
         );
-        Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be from 64 to 1048576");
-        Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be from 1 to 1000");
-        Check(MaxConcurrentPulls is >= 1 and <= 100, nameof(MaxConcurrentPulls), "must be from 1 to 100");
+        Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be between 64 and 1048576");
+        Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be between 1 and 1000");
+        Check(MaxConcurrentPulls is >= 1 and <= 100, nameof(MaxConcurrentPulls), "must be between 1 and 100");
     }
 
     private static void CheckTime(TimeSpan value, TimeSpan min, TimeSpan max, string name) =>
-        Check(value >= min && value <= max, name, string.Create(CultureInfo.InvariantCulture, $"must be from {min} to {max}"));
+        Check(value >= min && value <= max, name, string.Create(CultureInfo.InvariantCulture, $"must be between {min} and {max}"));
 
     private static void Check(bool fine, string name, string rule)
     {

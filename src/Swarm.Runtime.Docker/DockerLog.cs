@@ -9,21 +9,21 @@ internal static partial class DockerLog
     [LoggerMessage(
         EventId = 601,
         Level = LogLevel.Warning,
-        Message = "{Error}. Containers of old tasks are removed when the engine is reachable again."
+        Message = "{Error}. Old task containers will be removed when the engine is reachable again."
     )]
     public static partial void EngineAwaited(ILogger logger, string error);
 
     [LoggerMessage(
         EventId = 602,
         Level = LogLevel.Information,
-        Message = "Task {TaskId}: removed its container, because this node no longer has the task"
+        Message = "Task {TaskId}: removed its container because the task is no longer assigned to this node"
     )]
     public static partial void UnknownRemoved(ILogger logger, string taskId);
 
     [LoggerMessage(
         EventId = 603,
         Level = LogLevel.Error,
-        Message = "Task {TaskId}: this node no longer has the task, but cannot remove its container: {Error}"
+        Message = "Task {TaskId}: no longer assigned to this node, but its container could not be removed: {Error}"
     )]
     public static partial void UnknownNotRemoved(ILogger logger, string taskId, string error);
 
@@ -33,87 +33,90 @@ internal static partial class DockerLog
     [LoggerMessage(EventId = 605, Level = LogLevel.Information, Message = "The Docker Engine at {Endpoint} is reachable again")]
     public static partial void EngineBack(ILogger logger, Uri endpoint);
 
-    [LoggerMessage(EventId = 606, Level = LogLevel.Warning, Message = "Image {Image}: {Error}. The existing image on this node is used.")]
+    [LoggerMessage(EventId = 606, Level = LogLevel.Warning, Message = "Image {Image}: {Error}. Using the existing image on this node.")]
     public static partial void LocalImageUsed(ILogger logger, string image, string error);
 
-    [LoggerMessage(EventId = 607, Level = LogLevel.Warning, Message = "Cannot delete files of old tasks: {Error}")]
+    [LoggerMessage(EventId = 607, Level = LogLevel.Warning, Message = "Failed to delete old task files: {Error}")]
     public static partial void OldFilesNotRemoved(ILogger logger, string error);
 
     [LoggerMessage(
         EventId = 608,
         Level = LogLevel.Warning,
-        Message = "Task {TaskId}: stopped its container, because it was started again after the task had ended"
+        Message = "Task {TaskId}: stopped its container, which was restarted after the task had finished"
     )]
     public static partial void EndedStopped(ILogger logger, string taskId);
 
     [LoggerMessage(
         EventId = 609,
         Level = LogLevel.Error,
-        Message = "Task {TaskId}: its container was started again after the task had ended, but cannot be stopped: {Error}"
+        Message = "Task {TaskId}: its container was restarted after the task had finished and could not be stopped: {Error}"
     )]
     public static partial void EndedNotStopped(ILogger logger, string taskId, string error);
 
     [LoggerMessage(
         EventId = 610,
         Level = LogLevel.Warning,
-        Message = "The Docker Engine already has another network {Network}. The network of the cluster is named {EngineName} there."
+        Message = "The Docker Engine already has a different network named {Network}, "
+            + "so the cluster network is named {EngineName} in the engine."
     )]
     public static partial void NetworkRenamed(ILogger logger, string network, string engineName);
 
     [LoggerMessage(
         EventId = 611,
         Level = LogLevel.Warning,
-        Message = "Cannot update the networks of the Docker Engine: {Error}. The node tries again."
+        Message = "Failed to update the Docker Engine's networks: {Error}. The node will retry."
     )]
     public static partial void NetworksNotUpdated(ILogger logger, string error);
 
     [LoggerMessage(
         EventId = 612,
         Level = LogLevel.Warning,
-        Message = "Container {Container}: cannot stop a program whose client has disconnected: {Error}. It ends with the container."
+        Message = "Container {Container}: failed to stop an exec process whose client disconnected: {Error}. "
+            + "It will exit when the container stops."
     )]
     public static partial void ExecNotStopped(ILogger logger, string container, string error);
 
     [LoggerMessage(
         EventId = 613,
         Level = LogLevel.Information,
-        Message = "Started container {Container}. The Docker Engine could not start it, because the networks of the cluster were not ready."
+        Message = "Started container {Container}, which the Docker Engine could not start because the cluster networks were not ready."
     )]
     public static partial void UserContainerStarted(ILogger logger, string container);
 
     [LoggerMessage(
         EventId = 614,
         Level = LogLevel.Warning,
-        Message = "Container {Container} is no longer in the network {Network}: {Error}. Run 'docker network connect' for it."
+        Message = "Container {Container} is no longer connected to network {Network}: {Error}. "
+            + "Run 'docker network connect' to reconnect it."
     )]
     public static partial void NotReconnected(ILogger logger, string container, string network, string error);
 
     [LoggerMessage(
         EventId = 615,
         Level = LogLevel.Warning,
-        Message = "Task {TaskId}: the Docker Engine cannot read its container: {Error}. The node tries again."
+        Message = "Task {TaskId}: the Docker Engine cannot inspect its container: {Error}. The node will retry."
     )]
     public static partial void ContainerNotRead(ILogger logger, string taskId, string error);
 
     [LoggerMessage(
         EventId = 616,
         Level = LogLevel.Warning,
-        Message = "Container {Container} had lost its link to the network {Network}. It is connected again."
+        Message = "Container {Container} lost its connection to network {Network} and has been reconnected."
     )]
     public static partial void ContainerConnectedAgain(ILogger logger, string container, string network);
 
     [LoggerMessage(
         EventId = 617,
         Level = LogLevel.Warning,
-        Message = "Task {TaskId} has left files in {Path}, which is a volume without a name. No later task gets them. "
-            + "The node keeps the volume {Volume} until you remove it"
+        Message = "Task {TaskId} left files in {Path}, an anonymous volume that later tasks will not inherit. "
+            + "The node will keep volume {Volume} until you remove it"
     )]
     public static partial void VolumeKept(ILogger logger, string taskId, string path, string volume);
 
     [LoggerMessage(
         EventId = 618,
         Level = LogLevel.Warning,
-        Message = "Task {TaskId}: cannot remove its temporary volume {Volume}: {Error}"
+        Message = "Task {TaskId}: failed to remove its temporary volume {Volume}: {Error}"
     )]
     public static partial void VolumeNotRemoved(ILogger logger, string taskId, string volume, string error);
 

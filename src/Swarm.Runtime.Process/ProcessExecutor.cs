@@ -48,7 +48,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the process executor needs Linux on x86-64 or arm64. Use another executor on this machine."
+                "the process executor requires Linux on x86-64 or arm64. Use a different executor on this machine."
             );
         }
 
@@ -159,7 +159,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
 
         if (left is not null)
         {
-            throw new TaskControllerException($"cannot remove all parts of old tasks: {left.Message}", left);
+            throw new TaskControllerException($"cannot fully clean up old tasks: {left.Message}", left);
         }
     }
 
@@ -238,7 +238,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         ProcessLog.UnknownRemoved(
             _services.Logger,
             id,
-            wasRunning ? "stopped and removed, because this node no longer has the task" : "deleted the files of this old task"
+            wasRunning ? "stopped and removed because the task is no longer assigned to this node" : "deleted the files of this old task"
         );
         return null;
     }

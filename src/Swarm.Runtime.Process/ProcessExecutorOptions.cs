@@ -86,17 +86,17 @@ public sealed class ProcessExecutorOptions
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     internal void Validate()
     {
-        Check(StateDirectory.Length > 0, nameof(StateDirectory), "must be given");
+        Check(StateDirectory.Length > 0, nameof(StateDirectory), "must be set");
         CheckPath(StateDirectory, nameof(StateDirectory));
         CheckPath(SecretsDirectory, nameof(SecretsDirectory));
         CheckPath(CgroupDirectory is "" ? null : CgroupDirectory, nameof(CgroupDirectory));
         Check(StopGracePeriod >= TimeSpan.Zero, nameof(StopGracePeriod), "must not be negative");
-        Check(KillTimeout.TotalSeconds is >= 1 and <= 600, nameof(KillTimeout), "must be from 1 s to 10 min");
-        Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be from 1 to 1000");
-        Check(MaxLogBytes is >= 64 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxLogBytes), "must be from 65536 to 1073741824");
-        Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be from 64 to 1048576");
-        Check(PollInterval.TotalMilliseconds is >= 10 and <= 10_000, nameof(PollInterval), "must be from 10 ms to 10 s");
-        Check(MaxPorts is >= 1 and <= 1000, nameof(MaxPorts), "must be from 1 to 1000");
+        Check(KillTimeout.TotalSeconds is >= 1 and <= 600, nameof(KillTimeout), "must be between 1 s and 10 min");
+        Check(MaxConcurrentStarts is >= 1 and <= 1000, nameof(MaxConcurrentStarts), "must be between 1 and 1000");
+        Check(MaxLogBytes is >= 64 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxLogBytes), "must be between 65536 and 1073741824");
+        Check(MaxLogLineBytes is >= 64 and <= 1024 * 1024, nameof(MaxLogLineBytes), "must be between 64 and 1048576");
+        Check(PollInterval.TotalMilliseconds is >= 10 and <= 10_000, nameof(PollInterval), "must be between 10 ms and 10 s");
+        Check(MaxPorts is >= 1 and <= 1000, nameof(MaxPorts), "must be between 1 and 1000");
     }
 
     private static void CheckPath(string? path, string name) =>

@@ -12,7 +12,8 @@ internal static partial class ProcessLog
     [LoggerMessage(
         EventId = 502,
         Level = LogLevel.Warning,
-        Message = "Task {TaskId}: {Error}. If the task runs, it continues until it must stop. Otherwise it is prepared again."
+        Message = "Task {TaskId}: {Error}. If the task is running, it will keep running until it is stopped. Otherwise, "
+            + "it will be prepared again."
     )]
     public static partial void PreparedAgain(ILogger logger, string taskId, string error);
 
@@ -22,23 +23,23 @@ internal static partial class ProcessLog
     [LoggerMessage(
         EventId = 504,
         Level = LogLevel.Error,
-        Message = "Task {TaskId}: this node no longer has the task, but cannot stop it: {Error}"
+        Message = "Task {TaskId}: no longer assigned to this node, but could not be stopped: {Error}"
     )]
     public static partial void UnknownNotEnded(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 505, Level = LogLevel.Error, Message = "Task {TaskId}: {Error}")]
     public static partial void NotEnded(ILogger logger, string taskId, string error);
 
-    [LoggerMessage(EventId = 506, Level = LogLevel.Warning, Message = "Task {TaskId}: cannot remove cgroup {Cgroup}")]
+    [LoggerMessage(EventId = 506, Level = LogLevel.Warning, Message = "Task {TaskId}: failed to remove cgroup {Cgroup}")]
     public static partial void CgroupNotRemoved(ILogger logger, string taskId, string? cgroup);
 
     [LoggerMessage(EventId = 507, Level = LogLevel.Warning, Message = "Task {TaskId}: cannot remove its secrets yet: {Error}")]
     public static partial void SecretsNotRemoved(ILogger logger, string taskId, string error);
 
-    [LoggerMessage(EventId = 508, Level = LogLevel.Warning, Message = "Task {TaskId}: cannot read its exit code: {Error}")]
+    [LoggerMessage(EventId = 508, Level = LogLevel.Warning, Message = "Task {TaskId}: failed to read its exit code: {Error}")]
     public static partial void ExitCodeNotRead(ILogger logger, string taskId, string error);
 
-    [LoggerMessage(EventId = 509, Level = LogLevel.Warning, Message = "Task {TaskId}: its output is lost: {Error}")]
+    [LoggerMessage(EventId = 509, Level = LogLevel.Warning, Message = "Task {TaskId}: its output was lost: {Error}")]
     public static partial void OutputLost(ILogger logger, string taskId, string error);
 
     [LoggerMessage(

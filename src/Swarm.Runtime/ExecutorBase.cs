@@ -56,7 +56,7 @@ public abstract class ExecutorBase : IExecutor
             ? NewController(task, dependencies)
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"task {task.Id} needs runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'"
+                $"task {task.Id} requires runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'"
             );
     }
 
@@ -83,7 +83,7 @@ public abstract class ExecutorBase : IExecutor
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"task id '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'."
+                $"task ID '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'."
             );
         }
     }

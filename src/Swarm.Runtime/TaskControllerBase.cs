@@ -125,7 +125,7 @@ public abstract class TaskControllerBase : ITaskController
         catch (OperationCanceledException e) when (!stop.IsCancellationRequested && e.InnerException is not TimeoutException)
         {
             // The workload was canceled, not this call. Timeouts, such as from HTTP requests, are excluded so that the agent retries them.
-            throw new TaskExitException("task: the work was cancelled", e);
+            throw new TaskExitException("task: the work was canceled", e);
         }
     }
 

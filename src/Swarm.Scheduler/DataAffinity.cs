@@ -117,7 +117,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (IsDown(node) && nodes.Nodes.Any(n => IsEmptySuccessor(n, location)))
         {
-            return WaitForDeleted($"its data was on {name}, which has joined again without the volume {location.Volume}");
+            return WaitForDeleted($"its data was on {name}, which has rejoined without the volume {location.Volume}");
         }
 
         if (!node.IsReady)
@@ -127,19 +127,19 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (DataLocationRecords.IsDeleted(location, node.Node))
         {
-            string other = DataLocationRecords.IsReplaced(location, node.Node) ? ": it was deleted, and another one has its name" : "";
+            string other = DataLocationRecords.IsReplaced(location, node.Node) ? ": it was deleted, and a different volume now has its name" : "";
             return WaitForDeleted($"its data was on {name}, but the volume {location.Volume} no longer exists there{other}");
         }
 
         if (required is not null && required != node)
         {
-            return Wait($"{data}, but another volume of the task is on another node");
+            return Wait($"{data}, but another of the task's volumes is on a different node");
         }
 
         // Wait for the previous task, since two database instances on one volume would corrupt it.
         if (nodes.GetTasksWithVolumes(node).Any(other => IsStoppingPredecessor(other, location.Source)))
         {
-            return Wait($"{data}, where the previous task still stops", PlacementReason.VolumeNotAvailable);
+            return Wait($"{data}, where the previous task is still stopping", PlacementReason.VolumeNotAvailable);
         }
 
         if (plugins.Filter(context, node, out int filter) is not { } reason)

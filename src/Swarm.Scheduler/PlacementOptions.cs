@@ -63,7 +63,7 @@ public sealed class PlacementOptions
     public void Validate()
     {
         Require(FailureThreshold >= 1, "FailureThreshold must be at least 1");
-        Require(FailureWindow > TimeSpan.Zero, "FailureWindow must be more than zero");
+        Require(FailureWindow > TimeSpan.Zero, "FailureWindow must be greater than zero");
         Require(MaxRememberedFailures >= 1, "MaxRememberedFailures must be at least 1");
         Require(RefreshesPerRun >= 1, "RefreshesPerRun must be at least 1");
         Require(MaxScoredNodes >= 1, "MaxScoredNodes must be at least 1");

@@ -271,12 +271,12 @@ internal static class PluginRules
             PluginProperties properties = PluginProperties.Of(plugin);
             if (!IsName(properties.Name))
             {
-                return $"the plugin {type} has the name \"{properties.Name}\"; use 1 to {MaxName} lower-case letters, digits and hyphens";
+                return $"plugin {type} has the invalid name \"{properties.Name}\"; use 1 to {MaxName} lowercase letters, digits and hyphens";
             }
 
             if (!names.Add(properties.Name))
             {
-                return $"another plugin already has the name \"{properties.Name}\" of {type}; give each plugin a different name";
+                return $"the name \"{properties.Name}\" of plugin {type} is already used by another plugin; give each plugin a unique name";
             }
 
             if (plugin is not (IFilterPlugin or IScorePlugin or IReservePlugin))
@@ -286,7 +286,7 @@ internal static class PluginRules
 
             if (properties.Weight is < 1 or > IScorePlugin.MaxWeight)
             {
-                return $"the plugin {type} has the weight {properties.Weight}; use a weight from 1 to {IScorePlugin.MaxWeight}";
+                return $"plugin {type} has the invalid weight {properties.Weight}; use a weight from 1 to {IScorePlugin.MaxWeight}";
             }
         }
 

@@ -11,17 +11,17 @@ internal static partial class ServiceDiscoveryLog
     [LoggerMessage(
         EventId = 1001,
         Level = LogLevel.Warning,
-        Message = "cannot follow the changes of the cluster ({Kind}). The last known endpoints stay in use: {Reason}"
+        Message = "failed to watch the cluster for changes ({Kind}). Using the last known endpoints: {Reason}"
     )]
     public static partial void ClusterNotFollowed(ILogger logger, string kind, string reason);
 
-    [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "follows the changes of the cluster again ({Kind})")]
+    [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "resumed watching the cluster for changes ({Kind})")]
     public static partial void ClusterFollowed(ILogger logger, string kind);
 
     [LoggerMessage(
         EventId = 1003,
         Level = LogLevel.Warning,
-        Message = "the service {Service} has no endpoint, so calls by its name fail: {Reason}"
+        Message = "service {Service} has no endpoints, so calls to it by name will fail: {Reason}"
     )]
     public static partial void NoEndpoint(ILogger logger, string service, string reason);
 }

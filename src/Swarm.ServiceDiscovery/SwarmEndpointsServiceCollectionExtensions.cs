@@ -49,7 +49,7 @@ public static class SwarmEndpointsServiceCollectionExtensions
             ?? services.GetService<SwarmClient>()
             ?? throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "service discovery has no connection to a cluster. Set SwarmEndpointsOptions.ClientFile, or add a SwarmClient to the services"
+                "service discovery has no connection to a cluster. Set SwarmEndpointsOptions.ClientFile, or register a SwarmClient"
             );
         return new SwarmEndpoints(client, options, time, services.GetService<ILogger<SwarmEndpoints>>()) { OwnedClient = own };
     }

@@ -9,13 +9,14 @@ internal static partial class BackplaneLog
     [LoggerMessage(
         EventId = 1501,
         Level = LogLevel.Warning,
-        Message = "no host has confirmed the change of the group '{Group}' for the connection {Connection}. It has ended, its host is cut off, or the broadcast is flooded"
+        Message = "no host acknowledged the change to group '{Group}' for connection {Connection}. "
+            + "The connection has closed, its host is unreachable, or broadcast is overloaded"
     )]
     public static partial void GroupNotChanged(ILogger logger, string group, string connection);
 
-    [LoggerMessage(EventId = 1502, Level = LogLevel.Warning, Message = "closes the connection {Connection}, because it is 32 MiB behind")]
+    [LoggerMessage(EventId = 1502, Level = LogLevel.Warning, Message = "closing connection {Connection} because it is 32 MiB behind")]
     public static partial void ClientTooSlow(ILogger logger, string connection);
 
-    [LoggerMessage(EventId = 1503, Level = LogLevel.Warning, Message = "cannot send a message to the connection {Connection}")]
+    [LoggerMessage(EventId = 1503, Level = LogLevel.Warning, Message = "failed to send a message to connection {Connection}")]
     public static partial void WriteFailed(ILogger logger, string connection, Exception error);
 }

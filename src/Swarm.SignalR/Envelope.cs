@@ -116,7 +116,7 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
     private static int ReadCount(ref ReadOnlyMemory<byte> data)
     {
         int count = ReadNumber(ref data);
-        return (uint)count <= data.Length ? count : throw new InvalidDataException("The message is not from a backplane of this hub.");
+        return (uint)count <= data.Length ? count : throw new InvalidDataException("The message did not come from this hub's backplane.");
     }
 
     private static ReadOnlyMemory<byte> ReadBytes(ref ReadOnlyMemory<byte> data)

@@ -147,7 +147,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
             HubMessage? message = null;
             Array.Find(_protocols, protocol => protocol.Name == payload.ProtocolName)?.TryParseMessage(ref bytes, invocation, out message);
             return message as CompletionMessage
-                ?? throw new InvalidDataException($"This host lacks the protocol '{payload.ProtocolName}'.");
+                ?? throw new InvalidDataException($"This host does not support the '{payload.ProtocolName}' protocol.");
         }
         catch (Exception e)
         {

@@ -21,28 +21,28 @@ internal static class StoreMeter
     public static ActivitySource Activities { get; } = new(SwarmTelemetry.Store);
 
     public static Histogram<double> TurnDuration { get; } =
-        Meter.CreateHistogram("swarm.store.turn.duration", "s", "Duration of a turn of the writer", null, Durations);
+        Meter.CreateHistogram("swarm.store.turn.duration", "s", "Duration of a writer turn", null, Durations);
 
     public static Histogram<double> ControllerDuration { get; } =
-        Meter.CreateHistogram("swarm.store.controller.duration", "s", "Duration of one run of a controller", null, Durations);
+        Meter.CreateHistogram("swarm.store.controller.duration", "s", "Duration of a controller run", null, Durations);
 
     public static Counter<long> ControllerEvents { get; } =
-        Meter.CreateCounter<long>("swarm.store.controller.events", "{event}", "Events that a controller counts, such as a restart");
+        Meter.CreateCounter<long>("swarm.store.controller.events", "{event}", "Events counted by a controller, such as restarts");
 
     public static Counter<long> EntriesProposed { get; } =
-        Meter.CreateCounter<long>("swarm.store.entries.proposed", "{entry}", "Log entries that this manager proposed");
+        Meter.CreateCounter<long>("swarm.store.entries.proposed", "{entry}", "Log entries proposed by this manager");
 
     public static Counter<long> ChangesCommitted { get; } =
-        Meter.CreateCounter<long>("swarm.store.changes.committed", "{change}", "Committed changes of objects");
+        Meter.CreateCounter<long>("swarm.store.changes.committed", "{change}", "Committed object changes");
 
     public static Counter<long> CommandsCompleted { get; } =
         Meter.CreateCounter<long>("swarm.store.commands.completed", "{command}", "Commands that returned a result");
 
     public static Counter<long> CommandsFailed { get; } =
-        Meter.CreateCounter<long>("swarm.store.commands.failed", "{command}", "Commands that were rejected or lost with the leadership");
+        Meter.CreateCounter<long>("swarm.store.commands.failed", "{command}", "Commands that were rejected, or interrupted by a loss of leadership");
 
     public static Counter<long> Errors { get; } =
-        Meter.CreateCounter<long>("swarm.store.alarms", "{alarm}", "Errors that should never occur; the log contains the details");
+        Meter.CreateCounter<long>("swarm.store.alarms", "{alarm}", "Unexpected errors; see the log for details");
 }
 
 /// <summary>Records controller metrics. Use only from the writer's mailbox.</summary>

@@ -180,7 +180,7 @@ public sealed class StoreView : StoreReader
         }
         catch (SwarmException e)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the snapshot at index {index} is not consistent: {e.Message}", e);
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the snapshot at index {index} is inconsistent: {e.Message}", e);
         }
     }
 }

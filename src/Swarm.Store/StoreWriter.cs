@@ -142,7 +142,7 @@ public sealed class StoreWriter : IAsyncDisposable
     {
         if (Interlocked.Exchange(ref _started, 1) != 0)
         {
-            throw new InvalidOperationException("The writer is already started. Call Start only once.");
+            throw new InvalidOperationException("The writer has already been started. Call Start only once.");
         }
 
         _proposer.Start(new Listener(this));
@@ -453,7 +453,7 @@ internal static partial class StoreLog
     [LoggerMessage(
         EventId = 304,
         Level = LogLevel.Warning,
-        Message = "The clock of this machine was set {Direction} by {Step}. Schedules follow the new time, and delays keep their length"
+        Message = "This machine's clock was set {Direction} by {Step}. Schedules follow the new time, and delays keep their duration"
     )]
     public static partial void ClockStepped(ILogger logger, string direction, string step);
 }

@@ -127,7 +127,7 @@ public sealed class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         if (!node.IsUp)
         {
-            throw new InvalidOperationException($"{node.Name} cannot crash, because it does not run.");
+            throw new InvalidOperationException($"{node.Name} cannot crash because it is not running.");
         }
 
         if (node == Manager)
@@ -211,7 +211,7 @@ public sealed class SimulatedCluster
         if (!Loop.RunUntil(LooksConverged, timeout))
         {
             throw new InvalidOperationException(
-                $"seed {Loop.Seed}: not converged after {timeout}: {ClusterInvariants.FindDifference(State, Workload)}"
+                $"seed {Loop.Seed}: did not converge within {timeout}: {ClusterInvariants.FindDifference(State, Workload)}"
             );
         }
     }
@@ -349,7 +349,7 @@ public sealed class SimulatedCluster
     {
         if (!condition)
         {
-            throw new InvalidOperationException($"seed {Loop.Seed}: this did not happen within {CallTimeout}: {what}");
+            throw new InvalidOperationException($"seed {Loop.Seed}: condition not met within {CallTimeout}: {what}");
         }
     }
 }

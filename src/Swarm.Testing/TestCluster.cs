@@ -73,7 +73,8 @@ public sealed class TestCluster : IAsyncDisposable
     public TestClusterNode Leader =>
         FindLeader()
         ?? throw new InvalidOperationException(
-            "The cluster has no leader now. Wait for the next one with ConvergeAsync or WaitUntilAsync. It needs a majority of the managers."
+            "The cluster currently has no leader. Wait for one with ConvergeAsync or WaitUntilAsync. "
+                + "An election requires a quorum of managers."
         );
 
     /// <summary>Gets a client connected to the leader, or to another running manager if there is no leader.</summary>
@@ -81,7 +82,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="InvalidOperationException">No manager is running.</exception>
     public SwarmClient Client =>
         (FindLeader() ?? _nodes.Find(static n => n.Node?.Manager is not null))?.Node!.Client
-        ?? throw new InvalidOperationException("No manager runs. Start one with StartAsync.");
+        ?? throw new InvalidOperationException("No manager is running. Start one with StartAsync.");
 
     /// <summary>Gets the workload that tracks running tasks for services created with <see cref="TestWorkload.Service"/>.</summary>
     public TestWorkload Workload { get; } = new();
@@ -231,7 +232,8 @@ public sealed class TestCluster : IAsyncDisposable
         return _clock.IsFake
             ? _clock.AdvanceAsync(duration, cancellationToken)
             : throw new InvalidOperationException(
-                "The clock of this cluster is not a fake clock. Set TestClusterOptions.Time to a FakeTimeProvider, or set TestClusterOptions.Advance."
+                "This cluster does not use a fake clock. Set TestClusterOptions.Time to a FakeTimeProvider, "
+                    + "or set TestClusterOptions.Advance."
             );
     }
 
@@ -278,7 +280,7 @@ public sealed class TestCluster : IAsyncDisposable
                 difference = ClusterInvariants.FindDifference(State, Workload) + (reason.Length > 0 ? $" ({reason})" : "");
             }
 
-            throw new TimeoutException($"This did not happen within {limit}: {what}. {difference}");
+            throw new TimeoutException($"Condition not met within {limit}: {what}. {difference}");
         }
     }
 
@@ -292,7 +294,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// <exception cref="TimeoutException">The cluster did not converge in time. The message names the first difference.</exception>
     public Task ConvergeAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         WaitUntilAsync(
-            "the cluster is converged",
+            "the cluster has converged",
             state => ClusterInvariants.FindDifference(state, Workload) is null && !HasLostTasks(state),
             timeout,
             cancellationToken

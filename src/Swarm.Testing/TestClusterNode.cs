@@ -36,7 +36,7 @@ public sealed class TestClusterNode
     public IServiceProvider Services =>
         Program?.Services
         ?? throw new InvalidOperationException(
-            $"{Name} runs no application. Start the node, and set {nameof(TestClusterOptions.ConfigureNode)}."
+            $"{Name} is not running an application. Start the node, and set {nameof(TestClusterOptions.ConfigureNode)}."
         );
 
     /// <summary>Gets the node ID, which is stable across restarts.</summary>

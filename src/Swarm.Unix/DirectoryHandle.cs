@@ -140,7 +140,7 @@ public sealed class DirectoryHandle : IDisposable
     {
         if (!ArchitectureConstants.IsSupported)
         {
-            throw new PlatformNotSupportedException("Work with directory descriptors needs Linux on x64 or arm64.");
+            throw new PlatformNotSupportedException("Directory descriptor operations require Linux on x64 or arm64.");
         }
 
         SafeFileHandle handle = LibC.TryOpen(
@@ -168,7 +168,7 @@ public sealed class DirectoryHandle : IDisposable
         ArgumentException.ThrowIfNullOrEmpty(name);
         return name is not ("." or "..") && !name.Contains('/')
             ? LibC.ToCString(name)
-            : throw new ArgumentException($"'{name}' is not the name of a file in a directory.", nameof(name));
+            : throw new ArgumentException($"'{name}' is not a valid file name.", nameof(name));
     }
 
     private static void SetOwner(SafeHandle file, string path, uint? user, uint? group)

@@ -121,7 +121,7 @@ public static unsafe partial class LibC
 
     internal static nint RejectLinuxLibrary(string name) =>
         name == "libc"
-            ? throw new PlatformNotSupportedException("This function of Swarm needs Linux. Run it in a Linux container or virtual machine.")
+            ? throw new PlatformNotSupportedException("This Swarm feature requires Linux. Run it in a Linux container or virtual machine.")
             : 0;
 
     private static int Retry(Func<SafeHandle, int> call, SafeHandle file)

@@ -84,7 +84,7 @@ public static class TlsKeys
             {
                 ECDsa elliptic => elliptic.VerifyData(data, elliptic.SignData(data, hash), hash),
                 RSA rsa => rsa.VerifyData(data, rsa.SignData(data, hash, RSASignaturePadding.Pkcs1), hash, RSASignaturePadding.Pkcs1),
-                _ => throw new ArgumentException("The key must be an ECDSA key or an RSA key.", nameof(key)),
+                _ => throw new ArgumentException("The key must be an ECDSA or RSA key.", nameof(key)),
             };
         }
         catch (CryptographicException)
@@ -148,7 +148,7 @@ public static class TlsKeys
         if (key is not null && !IsIntact(key))
         {
             certificate.Dispose();
-            throw new CryptographicException("the private key is damaged: its signatures are not valid");
+            throw new CryptographicException("the private key is corrupt: its signatures are not valid");
         }
 
         return certificate;

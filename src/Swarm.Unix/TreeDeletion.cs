@@ -218,7 +218,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     {
         if (retries > MaxRetries)
         {
-            throw new IOException($"cannot delete {path}: another process still creates files in it");
+            throw new IOException($"cannot delete {path}: another process is still creating files in it");
         }
     }
 

@@ -168,8 +168,8 @@ public sealed class AgentRestartTests
         _world.For(TimeSpan.FromMinutes(10));
         Assert.True(_manager.Session.Last("t1") is null or { State: TaskState.Running });
         Assert.Equal(
-            "this node still has tasks for the runtime 'fake', but was started without this executor. "
-                + "Start it with the executor, or let it leave the cluster",
+            "this node still has tasks for runtime 'fake' but was started without that executor. "
+                + "Restart it with the executor, or have it leave the cluster",
             _manager.Session.Request.Description.GetProblem()
         );
         _world.Stop(drain: false);

@@ -57,7 +57,7 @@ public sealed class SwarmClientTests
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node nothere not found", () =>
             manager.Client.Nodes.ResolveAsync("nothere", Cancellation)
         );
-        await AssertRejectedAsync(SwarmErrorCode.InvalidArgument, "node same is ambiguous (2 matches found): use the complete id", () =>
+        await AssertRejectedAsync(SwarmErrorCode.InvalidArgument, "node same is ambiguous (2 matches found): use the full ID", () =>
             manager.Client.Nodes.ResolveAsync("same", Cancellation)
         );
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node n not found", () => manager.Client.Nodes.ResolveAsync("n", Cancellation));
@@ -211,7 +211,7 @@ public sealed class SwarmClientTests
             manager,
             service,
             "service web: 0/1 tasks are running after 300 s (",
-            "web.1 is assigned to node-1, but this node is not READY",
+            "web.1 was assigned to node-1, which is not READY",
             ")"
         );
     }
@@ -248,8 +248,8 @@ public sealed class SwarmClientTests
 
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
-            "service web is paused: the update failed (no suitable node). Correct the service with \"swarmctl service update web\""
-                + ". If the cause was outside of the service, try again with \"swarmctl service update web --force\"",
+            "service web is paused: the update failed (no suitable node). Fix the service with \"swarmctl service update web\". If the "
+                + "cause was outside the service, retry with \"swarmctl service update web --force\"",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }
@@ -272,8 +272,8 @@ public sealed class SwarmClientTests
 
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
-            "service web was rolled back: the update failed (command not found: /nope). Show the failed change with "
-                + "\"swarmctl service diff web\", and correct it with \"swarmctl service update web\"",
+            "service web was rolled back: the update failed (command not found: /nope). Show the failed change with \"swarmctl service "
+                + "diff web\", and fix it with \"swarmctl service update web\"",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }

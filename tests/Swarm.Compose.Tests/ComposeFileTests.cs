@@ -311,8 +311,8 @@ public sealed class ComposeFileTests
         Assert.Empty(stack.Networks);
         Assert.Equal(
             [
-                "compose.yml:8: services.web.tty: this key is ignored: it works only for containers",
-                "compose.yml:7: services.web.volumes: this mount is ignored: a process uses the files of its node",
+                "compose.yml:8: services.web.tty: this key is ignored: it applies only to containers",
+                "compose.yml:7: services.web.volumes: this mount is ignored: a process uses its node's file system",
             ],
             stack.Warnings.Select(static w => w.ToString())
         );
@@ -334,10 +334,12 @@ public sealed class ComposeFileTests
 
         Assert.Equal(
             [
-                "compose.yml:3: services.web.image: the variable NOT_SET is not set, so an empty text replaces it",
+                "compose.yml:3: services.web.image: the variable NOT_SET is not set, so an empty string is used",
                 "compose.yml:4: services.web.build: this key is ignored: a cluster does not build images. Build the image first, and push it to a registry",
-                "compose.yml:5: services.web.container_name: this key is ignored: a service can have several containers, and the cluster selects their names",
-                "compose.yml:6: services.web.deploy.resources.reservations.devices: this key is ignored: declare the devices as resources of their nodes, and use generic_resources",
+                "compose.yml:5: services.web.container_name: this key is ignored: a service can have several containers, and the cluster "
+                    + "assigns their names",
+                "compose.yml:6: services.web.deploy.resources.reservations.devices: this key is ignored: declare the devices as node "
+                    + "resources, and use generic_resources",
                 "compose.yml:8: networks.default.enable_ipv4: this key is ignored: tasks always have an IPv4 address",
             ],
             Composed.Read(Text).Warnings.Select(static w => w.ToString())
@@ -459,7 +461,7 @@ public sealed class ComposeFileTests
     [Theory]
     [InlineData("A='one", "a.env:1: the value of A has no closing quote: add it, or write \\\\ for a backslash before it")]
     [InlineData("\nA=\"C:\\data\\\"", "a.env:2: the value of A has no closing quote: add it, or write \\\\ for a backslash before it")]
-    [InlineData("A='one' two", "a.env:1: after the value of A, only a comment can follow: remove \"two\"")]
+    [InlineData("A='one' two", "a.env:1: only a comment can follow the value of A: remove \"two\"")]
     public void VariableFiles_WrongText_IsRejectedWithItsLine(string text, string expected)
     {
         ComposeOptions options = Composed.With(("a.env", text));

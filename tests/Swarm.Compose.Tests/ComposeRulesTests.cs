@@ -18,13 +18,13 @@ public sealed class ComposeRulesTests
         (
             "compose-unknown-key",
             "services:\n  web:\n    image: nginx\n    enviroment: { A: 1 }\n    colour: red\n",
-            "compose.yml:4: services.web.enviroment is not a key of Compose files: use environment. More unknown keys: colour in line 5"
+            "compose.yml:4: services.web.enviroment is not a valid Compose key: use environment. Other unknown keys: colour on line 5"
         ),
-        ("compose-unknown-key", "servces: {}\n", "compose.yml:1: servces is not a key of Compose files: use services"),
+        ("compose-unknown-key", "servces: {}\n", "compose.yml:1: servces is not a valid Compose key: use services"),
         (
             "compose-unknown-key",
             "services: { a: { image: a, zzzzzz: 1 } }",
-            "compose.yml:1: services.a.zzzzzz is not a key of Compose files"
+            "compose.yml:1: services.a.zzzzzz is not a valid Compose key"
         ),
         ("compose-kind", "services:\n  - web\n", "compose.yml:2: services must be a mapping, not a list"),
         ("compose-kind", "- a\n", "compose.yml:1 must be a mapping, not a list"),
@@ -33,14 +33,15 @@ public sealed class ComposeRulesTests
         (
             "compose-repeated-key",
             "services: {}\nservices: {}\n",
-            "compose.yml:2: services is already in this mapping: remove one of the keys"
+            "compose.yml:2: services is a duplicate key: remove one of them"
         ),
         ("compose-value", "", "compose.yml:1: the file is empty"),
         ("compose-value", "services:\n  web: {}\n", "compose.yml:2: services.web: the image is missing: set an image such as nginx:alpine"),
         (
             "compose-value",
             "services:\n  web:\n    image: Nginx\n",
-            "compose.yml:3: services.web.image: \"Nginx\" is not an image: use a name in lower case, such as nginx:alpine or registry.example/team/app:1.0"
+            "compose.yml:3: services.web.image: \"Nginx\" is not a valid image reference: use a lowercase name, such as nginx:alpine or "
+                + "registry.example/team/app:1.0"
         ),
         (
             "compose-value",
@@ -60,17 +61,18 @@ public sealed class ComposeRulesTests
         (
             "compose-value",
             "services:\n  web:\n    image: a\n    deploy:\n      mode: global\n      replicas: 2\n",
-            "compose.yml:6: services.web.deploy.replicas: the mode global has one task on each node: remove this key, or use another mode"
+            "compose.yml:6: services.web.deploy.replicas: the mode global runs one task per node: remove this key, or use another mode"
         ),
         (
             "compose-value",
             "services: { web: { image: a, volumes: ['a:b:c:d'] } }",
-            "compose.yml:1: services.web.volumes: \"a:b:c:d\" is not a mount: use SOURCE:TARGET or SOURCE:TARGET:ro, such as data:/var/lib/data"
+            "compose.yml:1: services.web.volumes: \"a:b:c:d\" is not a valid mount: use SOURCE:TARGET or SOURCE:TARGET:ro, such as "
+                + "data:/var/lib/data"
         ),
         (
             "compose-value",
             "services: { web: { image: a, volumes: [{ type: bind, source: /a, target: /b, tmpfs: { size: 1m } }] } }",
-            "compose.yml:1: services.web.volumes.tmpfs: these options work only for mounts of the type tmpfs, not bind"
+            "compose.yml:1: services.web.volumes.tmpfs: these options apply only to mounts of type tmpfs, not bind"
         ),
         (
             "compose-value",
@@ -85,7 +87,7 @@ public sealed class ComposeRulesTests
         (
             "compose-value",
             "services: { web: { image: a } }\nsecrets:\n  pw:\n",
-            "compose.yml:3: secrets.pw: the data is missing: add the key file or environment, or external: true if the object exists already"
+            "compose.yml:3: secrets.pw: the data is missing: add a file or environment key, or external: true if the object already exists"
         ),
         (
             "compose-value",
@@ -101,42 +103,42 @@ public sealed class ComposeRulesTests
         (
             "compose-variable",
             "services:\n  web:\n    image: ${NOT_SET:?add the image}\n",
-            "compose.yml:3: services.web.image: the variable NOT_SET needs a value: add the image"
+            "compose.yml:3: services.web.image: the variable NOT_SET has no value: add the image"
         ),
         (
             "compose-template",
             "services:\n  web:\n    image: a$\n",
-            "compose.yml:3: services.web.image: there is no valid variable in \"a$\""
+            "compose.yml:3: services.web.image: invalid variable syntax in \"a$\""
         ),
         (
             "compose-undefined",
             "services:\n  web:\n    image: a\n    networks:\n      - front\n",
-            "compose.yml:5: services.web.networks: there is no network \"front\": add it to the section networks of the file"
+            "compose.yml:5: services.web.networks: there is no network \"front\": add it to the top-level networks section"
         ),
         (
             "compose-undefined",
             "services: { web: { image: a, volumes: ['data:/d'] } }",
-            "compose.yml:1: services.web.volumes: there is no volume \"data\": add it to the section volumes of the file"
+            "compose.yml:1: services.web.volumes: there is no volume \"data\": add it to the top-level volumes section"
         ),
         (
             "compose-undefined",
             "services:\n  web:\n    image: a\n    depends_on: [db]\n",
-            "compose.yml:4: services.web.depends_on: there is no service \"db\": add it to the section services of the file"
+            "compose.yml:4: services.web.depends_on: there is no service \"db\": add it to the top-level services section"
         ),
         (
             "compose-circle",
             "services:\n  a: { image: a, depends_on: [b] }\n  b: { image: b, depends_on: [a] }\n  c: { image: c, depends_on: [a] }\n",
-            "compose.yml:2: services.a.depends_on: these need each other: a, b"
+            "compose.yml:2: services.a.depends_on: circular dependency: a, b"
         ),
         (
             "compose-circle",
             "services:\n  a: { extends: b }\n  b: { extends: a }\n",
-            "compose.yml:3: services.b.extends: these need each other: a, b"
+            "compose.yml:3: services.b.extends: circular dependency: a, b"
         ),
         (
             "compose-yaml",
             "services:\n  web: *base\n",
-            "compose.yml:2: services.web: this is not valid YAML: the anchor &base does not exist"
+            "compose.yml:2: services.web: invalid YAML: the anchor &base is not defined"
         ),
         ("compose-unreadable", "include: [other.yml]", $"cannot read {Composed.PathOf("other.yml")}: it does not exist"),
     ];
@@ -169,7 +171,7 @@ public sealed class ComposeRulesTests
     [Fact]
     public void Parse_NameOfTheStack_IsChecked() =>
         Assert.Equal(
-            "\"my stack\" is not a name for a stack: use letters, digits, '-' and '_'",
+            "\"my stack\" is not a valid stack name: use letters, digits, '-' and '_'",
             Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message
         );
 
@@ -184,21 +186,21 @@ public sealed class ComposeRulesTests
     [Fact]
     public void Include_WithTheSameKey_IsRejected() =>
         Assert.Equal(
-            "compose.yml:2: services.web: db.yml in line 1 has the same key, and this file includes it: rename one of them",
+            "compose.yml:2: services.web: db.yml is included by this file and defines the same key on line 1: rename one of them",
             Composed.Reject("include: [db.yml]\nservices: { web: { image: a } }", ("db.yml", "services: { web: { image: a } }")).Message
         );
 
     [Fact]
     public void Include_OfItself_IsRejected() =>
         Assert.Equal(
-            "a.yml:1: these need each other: a.yml, b.yml",
+            "a.yml:1: circular dependency: a.yml, b.yml",
             Composed.Reject("include: [a.yml]", ("a.yml", "include: [b.yml]"), ("b.yml", "include: [a.yml]")).Message
         );
 
     [Fact]
     public void Error_InAnotherFile_HasItsName() =>
         Assert.StartsWith(
-            "lib/a.yml:3: services.web.imagee is not a key of Compose files",
+            "lib/a.yml:3: services.web.imagee is not a valid Compose key",
             Composed.Reject("include: [lib/a.yml]", ("lib/a.yml", "services:\n  web:\n    imagee: a\n")).Message,
             StringComparison.Ordinal
         );

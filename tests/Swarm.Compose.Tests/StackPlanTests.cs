@@ -76,7 +76,7 @@ public sealed class StackPlanTests
         {
             var error = Assert.Throws<SwarmException>(() => Plan(desired, Cluster.Of(deployed)));
             Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
-            Assert.StartsWith($"network st_front exists with other values for {expected}, and networks cannot change: ", error.Message);
+            Assert.StartsWith($"network st_front already exists with different values for {expected}, and networks cannot be modified: ", error.Message);
             Assert.Contains("'swarmctl stack rm st'", error.Message);
         }
 
@@ -172,7 +172,7 @@ public sealed class StackPlanTests
 
         Assert.Equal(isAccepted, error is null);
         Assert.StartsWith(
-            isAccepted ? "" : "the volume st_data exists with another driver or other driver_opts, and volumes cannot change: ",
+            isAccepted ? "" : "the volume st_data already exists with a different driver or driver_opts, and volumes cannot be modified: ",
             error?.Message ?? ""
         );
 

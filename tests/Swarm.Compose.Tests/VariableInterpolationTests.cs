@@ -51,14 +51,15 @@ public sealed class VariableInterpolationTests
         SwarmException error = Assert.Throws<SwarmException>(() => Expand(text));
 
         Assert.Equal(
-            $"compose.yml:3: services.web.image: there is no valid variable in \"{quoted}\": use ${{NAME}} for a variable, or $$ for a dollar sign",
+            $"compose.yml:3: services.web.image: invalid variable syntax in \"{quoted}\": use ${{NAME}} for a variable, or $$ for a dollar "
+                + "sign",
             error.Message
         );
     }
 
     [Theory]
-    [InlineData("${MISSING?}", "compose.yml:3: services.web.image: the variable MISSING needs a value")]
-    [InlineData("${EMPTY:?set it to $SET}", "compose.yml:3: services.web.image: the variable EMPTY needs a value: set it to v")]
+    [InlineData("${MISSING?}", "compose.yml:3: services.web.image: the variable MISSING has no value")]
+    [InlineData("${EMPTY:?set it to $SET}", "compose.yml:3: services.web.image: the variable EMPTY has no value: set it to v")]
     public void Expand_RequiredVariable_IsAnError(string text, string message) =>
         Assert.Equal(message, Assert.Throws<SwarmException>(() => Expand(text)).Message);
 

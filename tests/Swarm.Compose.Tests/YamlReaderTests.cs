@@ -63,10 +63,10 @@ public sealed class YamlReaderTests
 
     [Theory]
     [InlineData("a: 1\nb: [1, 2\n", "compose-yaml", "c.yml:")]
-    [InlineData("a: 1\nb: *no\n", "compose-yaml", "c.yml:2: b: this is not valid YAML: the anchor &no does not exist before this line")]
-    [InlineData("a: 1\n---\nb: 2\n", "compose-yaml", "c.yml:2: this is not valid YAML: the file has a second document")]
-    [InlineData("a: &x [*x]\n", "compose-yaml", "c.yml:1: a: this is not valid YAML: the anchor &x does not exist before this line")]
-    [InlineData("a: 1\nb: 2\na: 3\n", "compose-repeated-key", "c.yml:3: a is already in this mapping: remove one of the keys")]
+    [InlineData("a: 1\nb: *no\n", "compose-yaml", "c.yml:2: b: invalid YAML: the anchor &no is not defined before this line")]
+    [InlineData("a: 1\n---\nb: 2\n", "compose-yaml", "c.yml:2: invalid YAML: the file has multiple documents")]
+    [InlineData("a: &x [*x]\n", "compose-yaml", "c.yml:1: a: invalid YAML: the anchor &x is not defined before this line")]
+    [InlineData("a: 1\nb: 2\na: 3\n", "compose-repeated-key", "c.yml:3: a is a duplicate key: remove one of them")]
     [InlineData("a:\n  <<: 1\n", "compose-kind", "c.yml:2: a.<< must be a mapping, not a text")]
     public void Read_InvalidText_IsRejectedWithItsLine(string yaml, string reason, string start)
     {

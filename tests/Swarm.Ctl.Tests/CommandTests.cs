@@ -50,7 +50,7 @@ public sealed class CommandTests
             "worker"
         );
 
-        Assert.Matches("^cluster\nJoin token of workers: SWMTKN-1-[^\n]+\n$", updated.Succeeded().Output);
+        Assert.Matches("^cluster\nWorker join token: SWMTKN-1-[^\n]+\n$", updated.Succeeded().Output);
         string inspected = (await manager.CtlAsync("cluster", "inspect", "default")).Output;
         Assert.Contains("heartbeat period: 3s\n", inspected, StringComparison.Ordinal);
         Assert.Contains("Validity Duration: 24h0m0s\n", inspected, StringComparison.Ordinal);
@@ -73,7 +73,7 @@ public sealed class CommandTests
         );
 
         Assert.Equal("Managers not auto-locked\n", (await manager.CtlAsync("cluster", "unlock-key", "default")).Succeeded().Output);
-        (await manager.CtlAsync("cluster", "update", "default", "--rotate-unlock-key")).FailedWith("add --autolock to lock them");
+        (await manager.CtlAsync("cluster", "update", "default", "--rotate-unlock-key")).FailedWith("add --autolock to enable it");
         string locked = (await manager.CtlAsync("cluster", "update", "default", "--autolock")).Succeeded().Output;
         string first = (await manager.CtlAsync("cluster", "unlock-key", "default")).Succeeded().Output;
         Assert.Contains($"\nUnlock key: {first[^53..]}", locked, StringComparison.Ordinal);
@@ -170,7 +170,7 @@ public sealed class CommandTests
             Swarm.Core.ServiceBuilder.ReplicatedBatchJob("import").Work("import").Schedule("0 0 29 2 *")
         );
 
-        Assert.Contains("no run yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("no runs yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -251,7 +251,7 @@ public sealed class CommandTests
     [InlineData("service nothere not found", "service", "inspect", "nothere")]
     [InlineData("task nothere not found", "task", "inspect", "nothere")]
     [InlineData("node nothere not found", "node", "inspect", "nothere")]
-    [InlineData("the name must have only letters", "service", "create", "--name", "bad_name!", "--image", "x")]
+    [InlineData("the name can contain only letters", "service", "create", "--name", "bad_name!", "--image", "x")]
     [InlineData("--name and --image are mandatory", "service", "create", "--name", "noimg")]
     [InlineData("arg", "task", "ls", "glob")]
     [InlineData("--nonsense", "node", "ls", "--nonsense")]

@@ -131,7 +131,7 @@ public sealed class DockerHabitTests : IDisposable
     {
         await using TestManager swarmKit = await TestManager.StartAsync();
 
-        (await swarmKit.CtlAsync("node", "inspect", "self")).FailedWith("Use a name of 'swarmctl node ls'");
+        (await swarmKit.CtlAsync("node", "inspect", "self")).FailedWith("Use a name from 'swarmctl node ls'");
     }
 
     [Fact]

@@ -23,7 +23,7 @@ public sealed class PruneCommandTests
 
         Assert.Equal(0, result.Exit);
         Assert.Contains("Are you sure you want to continue? [y/N] ", result.Error, StringComparison.Ordinal);
-        Assert.Equal(expected.Length > 0, result.Error.EndsWith("add --force.\n", StringComparison.Ordinal));
+        Assert.Equal(expected.Length > 0, result.Error.EndsWith("--force to skip the confirmation prompt.\n", StringComparison.Ordinal));
         Assert.Equal(expected, string.Join(' ', NetworksOf(manager)));
     }
 

@@ -78,7 +78,8 @@ public sealed class ClusterTests : IAsyncLifetime
         ServiceDetails details = (await App.GetAsync($"api/services/{service.Id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         SlotDetails slot = Assert.Single(details.Slots);
 
-        Assert.Equal(("large.1", "waiting", "waits, because none of the 3 nodes can run it"), (slot.Name, slot.Condition, slot.Summary));
+        Assert.Equal(("large.1", "waiting", "is waiting because none of the 3 nodes can run "
+            + "it"), (slot.Name, slot.Condition, slot.Summary));
         Assert.Equal(["node-1", "node-2", "node-3"], slot.Obstacles.Select(static o => o.Name));
         Assert.All(slot.Obstacles, static o => Assert.Equal("does not meet node.labels.disk == ssd", o.Text));
         Assert.True(Assert.Single(details.History).IsCurrent);
@@ -129,7 +130,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult repeated = await App.PostAsync("api/actions", request);
 
         Assert.Equal("""{"message":"scaled now needs 3 tasks."}""", result.Body);
-        Assert.Equal((409, "scaled already needs 3 tasks. Enter another number"), (repeated.Status, repeated.Error));
+        Assert.Equal((409, "scaled is already scaled to 3 tasks"), (repeated.Status, repeated.Error));
         Assert.Equal(3UL, (await _cluster.Client.Services.GetAsync(id)).Spec.Replicated.Replicas);
     }
 
@@ -164,7 +165,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult preview = await App.PostAsync("api/actions/preview", request + "}");
         ApiResult result = await App.PostAsync("api/actions", $$"""{{request}},"version":"{{preview.GetText("version")}}"}""");
 
-        Assert.Equal("The running tasks stay, because their settings do not change.", Assert.Single(preview.GetTexts("effects")));
+        Assert.Equal("The running tasks keep running because their settings are unchanged.", Assert.Single(preview.GetTexts("effects")));
         Assert.Equal(200, result.Status);
         Assert.Equal("2", (await _cluster.Client.Services.GetAsync(id)).Spec.Annotations.Labels["step"]);
     }
@@ -231,7 +232,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ClusterObjects all = result.Json.Deserialize(DashboardJson.Default.ClusterObjects)!;
 
         Assert.Equal(
-            ["back encrypted", "key earlier version", "site ", "data "],
+            ["back encrypted", "key previous version", "site ", "data "],
             all.Networks.Concat(all.Secrets)
                 .Concat(all.Configs)
                 .Concat(all.Volumes)
@@ -257,7 +258,7 @@ public sealed class ClusterTests : IAsyncLifetime
         await _cluster.Cluster.WaitUntilAsync("the ports are allocated", state => state.Get<Service>(id)?.Endpoint?.Ports.Count == 2);
 
         Assert.Equal(
-            ["8080: translated, because keep-address=false is set", "8443: the tasks see the addresses of the clients"],
+            ["8080: translated because keep-address=false is set", "8443: preserved: tasks see the original client address"],
             (await App.GetAsync($"api/services/{id}")).GetTexts("clientAddresses").Order(StringComparer.Ordinal)
         );
     }

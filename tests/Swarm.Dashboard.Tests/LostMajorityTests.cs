@@ -55,7 +55,7 @@ public sealed class LostMajorityTests
             // The last part of the state has arrived.
             if (state?.Problem is { } problem && page.Get<ServiceRow>().Any() && page.Get<NodeRow>().Count() == 3)
             {
-                Assert.Contains("earlier state, because the managers have had no leader at least since", problem, StringComparison.Ordinal);
+                Assert.Contains("stale: the cluster has had no leader since at least", problem, StringComparison.Ordinal);
                 Assert.Equal("web", Assert.Single(page.Get<ServiceRow>()).Name);
                 break;
             }

@@ -141,10 +141,10 @@ public sealed class WorkTests : IAsyncLifetime
     [Theory]
     [InlineData("triggerSchedule", "mail", "", "does not exist")]
     [InlineData("resumeSchedule", "report", "", "is not paused")]
-    [InlineData("retryJobs", "job/mail", "", "select jobs, or a cause")]
+    [InlineData("retryJobs", "job/mail", "", "select one or more jobs, or a cause")]
     [InlineData("pauseKind", "key/tenant", "", "Select a job kind")]
     [InlineData("pauseQueue", "other", "", "does not exist")]
-    [InlineData("delete", "job/mail", "order-100", "Its state is 'running'")]
+    [InlineData("delete", "job/mail", "order-100", "in state 'running'")]
     [InlineData("retry", "job/mail", "other", "has no job 'other'")]
     public async Task Preview_ImpossibleAction_SaysWhy(string kind, string work, string key, string error)
     {

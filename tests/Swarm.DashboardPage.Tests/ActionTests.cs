@@ -19,13 +19,13 @@ public sealed class ActionTests(LargeCluster cluster)
         (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("scaled", 2).Image("shop/scaled:1"));
         await using Tab tab = await cluster.OpenAsync(page);
         await tab.ClickAsync(".actions button", "Scale");
-        await tab.SeeAsync("dialog", "scaled already needs 2 tasks");
+        await tab.SeeAsync("dialog", "scaled is already scaled to 2 tasks");
 
         await tab.FillAsync("dialog input", "4");
         await tab.SeeAsync("dialog .effects", "Starts 2 tasks");
         await tab.ClickAsync(Confirm, "Scale to 4");
 
-        await tab.SeeAsync(".toasts", "scaled now needs 4 tasks.");
+        await tab.SeeAsync(".toasts", "Scaling scaled to 4 tasks.");
         await tab.SeeAsync("[aria-label=Progress]", "4 of 4 tasks are running");
         Assert.Empty(tab.Errors);
         await RemoveAsync(service);
@@ -65,7 +65,7 @@ public sealed class ActionTests(LargeCluster cluster)
 
         await tab.ClickAsync(".subtabs a", "History");
         await tab.SeeAsync(".timeline .now", "shop/updated:2");
-        await tab.ClickAsync(".timeline button", "Return to these settings");
+        await tab.ClickAsync(".timeline button", "Roll back to this revision");
         await tab.ClickAsync(Confirm, "Roll back");
         await tab.SeeAsync(".timeline .now", "Revision 1");
         await tab.ClickAsync(".subtabs a", "Tasks");
@@ -102,7 +102,7 @@ public sealed class ActionTests(LargeCluster cluster)
         await tab.WaitAsync("the node is a manager", HasRole("manager"));
 
         await tab.ClickAsync(".actions button", "Demote");
-        await tab.SeeAsync("dialog .effects", "no longer stores the state of the cluster");
+        await tab.SeeAsync("dialog .effects", "no longer store the cluster state");
         await tab.ClickAsync(Confirm, "Demote");
         await tab.WaitAsync("the node is a worker", HasRole("worker"));
         Assert.Empty(tab.Errors);

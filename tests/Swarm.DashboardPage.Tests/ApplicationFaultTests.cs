@@ -33,7 +33,7 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
         await _shop.WaitAsync("sendmail", static queue => queue.Failed == 501);
         await using Tab tab = await _shop.OpenAsync(screen: Screens.Phone);
 
-        await tab.SeeAsync("[aria-label='What fails'] a", Markup);
+        await tab.SeeAsync("[aria-label='Failures'] a", Markup);
         await RequireOnlyTextAsync();
         await tab.ShowAsync("work/job%2Fsendmail/failed");
         await RequireOnlyTextAsync();
@@ -61,18 +61,18 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
     public async Task WithoutAQuorum_ThePageSaysWhatItCannotKnow_UntilTheHostsReturn()
     {
         await using Tab tab = await _shop.OpenAsync();
-        await tab.SeeAsync(".heading", "318 jobs wait");
+        await tab.SeeAsync(".heading", "318 jobs are waiting");
 
         _shop.Cluster.Isolate(_shop.Cluster.Nodes[0]);
         _shop.Cluster.Isolate(_shop.Cluster.Nodes[1]);
 
-        await tab.SeeAsync("[aria-label='What fails']", "This is not known now");
-        await tab.SeeAsync("[aria-label=Hosts]", "not known");
-        await tab.SeeNoneAsync("main", "jobs wait");
+        await tab.SeeAsync("[aria-label='Failures']", "This data is unavailable");
+        await tab.SeeAsync("[aria-label=Hosts]", "unknown");
+        await tab.SeeNoneAsync("main", "jobs are waiting");
         await tab.SeeNoneAsync("main .good");
         await tab.SaveAsync(Path.Combine(Tool.Root, "artifacts", "dashboard", "laptop", "no-quorum.png"));
         _shop.Cluster.Heal();
-        await tab.SeeAsync("[aria-label='What fails'] tr", "499");
+        await tab.SeeAsync("[aria-label='Failures'] tr", "499");
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class ApplicationFaultTests : IAsyncLifetime
         await using Tab tab = await _shop.OpenAsync($"http://{Chromium.OtherName}:{port}/shop/swarm#/failures");
 
         await tab.SeeAsync(".connection", "Live");
-        await tab.ClickAsync("[aria-label='Retry: the jobs like mail-317']");
+        await tab.ClickAsync("[aria-label='Retry: jobs like mail-317']");
         await tab.ClickAsync(Confirm, "Retry");
 
         await Eventually.TrueAsync("the job has run again", async () =>

@@ -30,7 +30,7 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
     {
         await using Tab tab = await shop.OpenAsync();
 
-        await tab.SeeAsync(".heading", "201 jobs succeeded and 500 failed. 318 jobs wait, the oldest for");
+        await tab.SeeAsync(".heading", "201 jobs succeeded and 500 failed. 318 jobs are waiting, the oldest for");
         await tab.SeeAsync("[aria-label='Keys and locks']", "tenant");
         await tab.SeeAsync("[aria-label=Hosts]", "20 tenant");
         Assert.Equal(
@@ -49,14 +49,14 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
     {
         await using Tab tab = await shop.OpenAsync();
 
-        await tab.SeeAsync("[aria-label='What fails'] tr", "499");
-        await tab.ClickAsync("[aria-label='What fails'] a", "has no mailbox");
+        await tab.SeeAsync("[aria-label='Failures'] tr", "499");
+        await tab.ClickAsync("[aria-label='Failures'] a", "has no mailbox");
 
         await tab.SeeAsync("pre[aria-label=Arguments]", "customer-317@example.org");
         await tab.SeeAsync(".facts", "de-AT");
         await tab.SeeAsync("pre[aria-label=Error]", "System.FormatException");
         await tab.SeeAsync("pre[aria-label='Stack trace']", "Handlers.HandleAsync");
-        await tab.SeeAsync("a[href^='https://traces.example/']", "Open the trace");
+        await tab.SeeAsync("a[href^='https://traces.example/']", "View trace");
     }
 
     [Fact]
@@ -77,12 +77,12 @@ public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<Faulty
         await using Tab tab = await shop.OpenAsync();
         await tab.TravelAsync("Asia/Kolkata");
 
-        await tab.SeeAsync("[aria-label='What runs next'] tr", "took ");
-        await tab.ClickAsync("[aria-label='What runs next'] a", "invoices");
+        await tab.SeeAsync("[aria-label='Upcoming'] tr", "took ");
+        await tab.ClickAsync("[aria-label='Upcoming'] a", "invoices");
 
         await tab.SeeAsync(".heading", "Every day at 02:30 (Asia/Tokyo). Times are in your time zone");
         await tab.SeeAsync(".facts time", "23:00");
-        await tab.SeeAsync("[aria-label='Last runs'] tr", "manual run");
+        await tab.SeeAsync("[aria-label='Recent runs'] tr", "manual run");
     }
 
     [Fact]

@@ -109,7 +109,7 @@ public sealed class ClusterPageTests(LargeCluster cluster)
     {
         await using Tab tab = await cluster.OpenAsync(await cluster.FindServiceAsync("shop_web"), isReadOnly: true);
 
-        await tab.SeeAsync(".badge", "read only");
+        await tab.SeeAsync(".badge", "read-only");
         await tab.SeeAsync("h2", "Tasks");
         await tab.SeeNoneAsync("button", "Scale");
     }

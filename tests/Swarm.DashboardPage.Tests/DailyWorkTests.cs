@@ -18,7 +18,7 @@ public sealed class DailyWorkTests(SmallCluster cluster)
         await tab.SeeAsync(".load figcaption", "of 48 now");
         foreach (
             string text in (string[])
-                ["root of the cluster", "client ci", "shop.example.com", "backup", "19 → 12 tasks", "ana (dashboard on node-"]
+                ["cluster CA", "client ci", "shop.example.com", "backup", "19 → 12 tasks", "ana (dashboard on node-"]
         )
         {
             await tab.SeeAsync(".overview li", text);
@@ -33,7 +33,7 @@ public sealed class DailyWorkTests(SmallCluster cluster)
     {
         await using Tab tab = await cluster.OpenAsync("/services/reports_forecast");
 
-        await tab.SeeAsync(".story p", "and 5 other tasks: each waits, because none of the 6 nodes can run it");
+        await tab.SeeAsync(".story p", "and 5 other tasks: each is waiting because none of the 6 nodes can run it");
         await tab.SeeAsync("td", "reports_forecast.1 and 7 other tasks");
         await tab.WaitAsync("there is one story and one row", "document.querySelectorAll('.story > li, tbody tr').length === 2");
     }

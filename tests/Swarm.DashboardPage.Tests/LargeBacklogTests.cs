@@ -154,7 +154,7 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task<string[]> FindRequestsAsync()
     {
         await using Tab tab = await _shop.OpenAsync();
-        await tab.SeeAsync("[aria-label='What fails'] tr");
+        await tab.SeeAsync("[aria-label='Failures'] tr");
         await tab.SeeAsync("[aria-label='Job kinds'] tr");
         await tab.SeeAsync("[aria-label='Hosts'] tr");
         string[] requests = await tab.RunAsync<string[]>(

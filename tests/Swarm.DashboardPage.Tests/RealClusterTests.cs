@@ -33,7 +33,7 @@ public sealed class RealClusterTests
         await tab.TypeAsync("echo answer $((6 * 7))\n");
         await tab.SeeAsync(".xterm-rows", "answer 42");
         await tab.TypeAsync("exit 5\n");
-        await tab.SeeAsync("[role=status]", "The shell has ended with exit code 5.");
+        await tab.SeeAsync("[role=status]", "The shell exited with code 5.");
         Assert.Empty(tab.Errors);
 
         // A link on another site leads here, although the user is signed in. The address then contains a part of the page instead of a code.

@@ -100,7 +100,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         // The user notices nothing.
         await using Tab second = await OpenAsync(site.Address);
         await second.SeeAsync("button", "Sign out");
-        await second.SeeNoneAsync(".badge", "read only");
+        await second.SeeNoneAsync(".badge", "read-only");
     }
 
     [Fact]
@@ -136,7 +136,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         await using Tab second = await OpenAsync(new Uri(proxy, $"#/tasks/{site.TaskId}/logs"));
         await second.SeeAsync(".log > div", "listening on port 8080");
         await second.ClickAsync(".subtabs a", "Shell");
-        await second.SeeAsync("[role=status]", "cannot run more programs");
+        await second.SeeAsync("[role=status]", "cannot execute commands");
         Assert.DoesNotContain(addresses, address => address.Contains(session[^20..], StringComparison.Ordinal));
         Assert.Empty(first.Errors.Concat(second.Errors));
 

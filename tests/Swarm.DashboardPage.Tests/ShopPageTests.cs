@@ -27,7 +27,7 @@ public sealed class ShopPageTests
             await Task.WhenAll(
                 Enumerable.Range(0, 4).Select(async _ => (await http.PostAsync(new Uri($"{urls[0]}/orders/{++order}"), null)).Dispose())
             );
-            return await tab.RunAsync<bool>("() => document.body.innerText.includes('host-1 has sent the mail of order')");
+            return await tab.RunAsync<bool>("() => document.body.innerText.includes('host-1 sent the email for order')");
         });
 
         static bool HasStarted(NodeProcess host) => host.Output.Contains("Application started", StringComparison.Ordinal);

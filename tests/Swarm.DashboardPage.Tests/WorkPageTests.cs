@@ -30,7 +30,7 @@ public sealed class WorkPageTests
         await using var browser = new Chromium();
         await using Tab tab = await Tab.OpenAsync(browser, site.Urls.Single());
 
-        await tab.SeeAsync(".notices .bad", "no host has this work");
+        await tab.SeeAsync(".notices .bad", "not registered on any host");
         await tab.ClickAsync("[aria-label='Failed: 2']");
         await tab.SeeAsync("[aria-label=Failed]", "<b>no server</b>");
         await tab.ClickAsync("[aria-label='Select refund-1']");
@@ -39,7 +39,7 @@ public sealed class WorkPageTests
         await tab.SeeNoneAsync("td", "refund-1");
         await tab.ClickAsync("button", "Retry all failed");
         await tab.ClickAsync(Confirm, "Retry");
-        await tab.SeeAsync("[aria-label=Failed]", "There are no such jobs.");
+        await tab.SeeAsync("[aria-label=Failed]", "No jobs in this state.");
 
         await tab.ClickAsync("nav a", "Keys");
         await tab.ClickAsync("td a", "locks");
@@ -49,11 +49,11 @@ public sealed class WorkPageTests
         await tab.ClickAsync("nav a", "Schedules");
         await tab.ClickAsync("td a", "report");
         await tab.ClickAsync("button", "Run now");
-        await tab.SeeAsync("dialog .notices", "Nothing starts until a host has this job kind.");
+        await tab.SeeAsync("dialog .notices", "Nothing will start until a host registers this job kind.");
         await tab.ClickAsync(Confirm, "Run now");
         await tab.ClickAsync("nav a", "Queues");
         await tab.SeeAsync("[aria-label='Waiting: 1']");
-        await tab.ClickAsync("[aria-label='Pause the queue mail']");
+        await tab.ClickAsync("[aria-label='Pause queue mail']");
         await tab.ClickAsync(Confirm, "Pause");
         await tab.SeeAsync("[aria-label='Job kinds']", "queue paused");
 

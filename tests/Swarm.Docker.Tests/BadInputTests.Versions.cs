@@ -46,7 +46,7 @@ public sealed partial class BadInputTests
     {
         await on.Client.Services.CreateAsync(BadInputCluster.Spec(name, node, _needs[name]), Cancel);
 
-        await on.FailsAsync(name, TaskState.Rejected, $"needs Docker Engine API {needed} or newer", $"this node uses API {has}");
+        await on.FailsAsync(name, TaskState.Rejected, $"requires Docker Engine API {needed} or newer", $"this node uses API {has}");
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed partial class BadInputTests
         await on.Client.Services.CreateAsync(BadInputCluster.Spec("too-old", BadInputCluster.TooOld), Cancel);
 
         string reason = await on.FailsAsync("too-old", TaskState.Rejected);
-        Assert.Equal("Docker Engine 1.11.2 is too old: it has API 1.23, but API 1.24 (Docker 1.12) or newer is required", reason);
+        Assert.Equal("Docker Engine 1.11.2 is too old: it supports API 1.23, but API 1.24 (Docker 1.12) or newer is required", reason);
     }
 
     [Fact]

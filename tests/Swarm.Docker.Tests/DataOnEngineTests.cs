@@ -69,7 +69,7 @@ public sealed class DataOnEngineTests
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
             on.RunAsync(DataLocationRecords.WithExpectedVolumes(Database("third"), expected))
         );
-        Assert.EndsWith("It was deleted, and another one has its name", error.Message, StringComparison.Ordinal);
+        Assert.EndsWith("It was deleted, and a different volume now has its name", error.Message, StringComparison.Ordinal);
         Assert.Empty(await on.ContainersAsync());
 
         static ClusterTask Database(string id) =>
@@ -101,7 +101,7 @@ public sealed class DataOnEngineTests
 
         await Assert.ThrowsAsync<TaskControllerException>(() => on.RunAsync(EngineUnderTest.TaskOf("task1")));
 
-        Assert.StartsWith("the disk of the Docker Engine is full", await GetProblemAsync(), StringComparison.Ordinal);
+        Assert.StartsWith("the Docker Engine's disk is full", await GetProblemAsync(), StringComparison.Ordinal);
         Assert.Contains(NodeProblems.EngineFullLabel, (await on.Executor.DescribeAsync(Cancel)).Engine.Labels.Keys);
         await on.Engine.FreeDiskAsync(Cancel);
         Assert.Equal("", await GetProblemAsync());

@@ -27,7 +27,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
 
         ClusterTask failed = await IsReplacedAsync(service, hit);
         Assert.Equal(TaskState.Failed, failed.Status.State);
-        Assert.Equal("task: non-zero exit (137): killed from outside by SIGKILL", failed.Status.Err);
+        Assert.Equal("task: non-zero exit (137): killed externally by SIGKILL", failed.Status.Err);
         await Cluster.Ctl.ShowsAsync("killed", failed.Status.Err);
         await RemoveAsync(service);
     }
@@ -41,7 +41,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
 
         ClusterTask failed = await IsReplacedAsync(service, hit);
         Assert.Equal(TaskState.Failed, failed.Status.State);
-        Assert.Equal($"container removed.{hit.Slot}.{hit.Id} was removed from outside", failed.Status.Err);
+        Assert.Equal($"container removed.{hit.Slot}.{hit.Id} was removed externally", failed.Status.Err);
         await Cluster.Ctl.ShowsAsync("removed", failed.Status.Err);
         await RemoveAsync(service);
     }
@@ -111,7 +111,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         Assert.Equal(TaskState.Preparing, waits.Status.State);
         Assert.Equal(
             $"the Docker Engine at {Cluster.Engines[0].Endpoint.OriginalString} cannot be reached: the socket does not exist. Start the engine. "
-                + "To use another address, start swarmd with --engine-addr (in programs: set DockerExecutorOptions.Endpoint)",
+                + "To use another address, start swarmd with --engine-addr (or, in code, set DockerExecutorOptions.Endpoint)",
             waits.Status.Err
         );
         await Cluster.Ctl.ShowsAsync("waits", waits.Status.Err);

@@ -172,7 +172,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
             Cancel
         );
 
-        Assert.Equal("container web.1.task1 was removed from outside", (await Assert.ThrowsAsync<TaskExitException>(() => wait)).Message);
+        Assert.Equal("container web.1.task1 was removed externally", (await Assert.ThrowsAsync<TaskExitException>(() => wait)).Message);
 
         // A user who follows the output of a service also follows its old tasks. The output of this one has ended.
         await foreach (TaskLogLine line in ((ITaskLogSource)task).ReadLogsAsync(new LogSubscriptionOptions { Follow = true }, Cancel))

@@ -34,7 +34,7 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     {
         string[] lines = Lines(await DocumentedCode.RunAsync(Document, "/no/such/program", _socket));
 
-        Assert.StartsWith("service sleeper: sleeper.1 failed and is not restarted", lines[0], StringComparison.Ordinal);
+        Assert.StartsWith("service sleeper: sleeper.1 failed and will not be restarted", lines[0], StringComparison.Ordinal);
         Assert.Contains("/no/such/program", lines[0], StringComparison.Ordinal);
         Assert.Equal(["1/1 tasks are running"], lines[1..]);
     }

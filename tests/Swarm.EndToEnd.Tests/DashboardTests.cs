@@ -120,14 +120,14 @@ public sealed class DashboardTests : IDisposable
         );
 
         Assert.Equal(1, result!.ExitCode);
-        Assert.Contains("this manager has no dashboard. Add --dashboard to the options", result.Error, StringComparison.Ordinal);
+        Assert.Contains("the dashboard is not enabled on this manager. Add --dashboard to its swarmd options", result.Error, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("--dashboard 0.0.0.0:4280", "accepts other machines, so it needs --dashboard-certs DIR for HTTPS.")]
+    [InlineData("--dashboard 0.0.0.0:4280", "accepts remote connections, so it requires --dashboard-certs DIR for HTTPS.")]
     [InlineData("--dashboard localhost", "--dashboard 'localhost' must be IP:PORT, for example 127.0.0.1:4280")]
-    [InlineData("--dashboard-url https://swarm.example/", "--dashboard-url needs --dashboard.")]
-    [InlineData("--dashboard --dashboard-url swarm", "--dashboard-url 'swarm' must be an address for browsers")]
+    [InlineData("--dashboard-url https://swarm.example/", "--dashboard-url requires --dashboard.")]
+    [InlineData("--dashboard --dashboard-url swarm", "--dashboard-url 'swarm' must be an HTTP or HTTPS URL")]
     [InlineData("--dashboard --dashboard-certs /nosuchdirectory", "'/nosuchdirectory' must contain the files cert.pem and key.pem")]
     public async Task InvalidOptions_AreOneClearError(string options, string words)
     {

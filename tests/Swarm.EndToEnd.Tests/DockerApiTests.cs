@@ -102,7 +102,7 @@ public sealed class DockerApiTests : IDisposable
         Assert.Equal("inactive", await ReadStateAsync(http, node));
         await Eventually.TrueAsync("the node prints a warning", () =>
             Task.FromResult(
-                node.Output.Contains($"everyone who can connect to 127.0.0.1:{port} can run any program as root", StringComparison.Ordinal)
+                node.Output.Contains($"anyone who can connect to 127.0.0.1:{port} can run any program as root", StringComparison.Ordinal)
             )
         );
     }
@@ -137,7 +137,7 @@ public sealed class DockerApiTests : IDisposable
 
     [Theory]
     [InlineData(false, "ca.pem contains no certificate")]
-    [InlineData(true, "a certificate in ca.pem is damaged")]
+    [InlineData(true, "a certificate in ca.pem is corrupt")]
     public async Task Certificates_AuthorityHasNoUsableKey_IsOneClearError(bool hasCertificate, string words)
     {
         using var authority = new TestAuthority();
@@ -160,19 +160,19 @@ public sealed class DockerApiTests : IDisposable
     }
 
     [Theory]
-    [InlineData("--idle", "--idle needs --docker-api ADDRESS.")]
+    [InlineData("--idle", "--idle requires --docker-api ADDRESS.")]
     [InlineData("--docker-api /run/docker.sock", "--docker-api '/run/docker.sock' must be unix:///PATH or tcp://IP:PORT")]
-    [InlineData("--docker-api tcp://127.0.0.1:2376", "needs --docker-api-certs DIR, because each client can run any program as root.")]
+    [InlineData("--docker-api tcp://127.0.0.1:2376", "requires --docker-api-certs DIR because any client can run programs as root.")]
     [InlineData(
         "--docker-api tcp://127.0.0.1:2376 --docker-api-certs /nosuchdirectory",
         "--docker-api-certs '/nosuchdirectory' must contain the files ca.pem, cert.pem and key.pem"
     )]
-    [InlineData("--idle --docker-api unix:///tmp/a.sock --join-addr 127.0.0.1:1", "--idle excludes --join-addr and --join-token.")]
+    [InlineData("--idle --docker-api unix:///tmp/a.sock --join-addr 127.0.0.1:1", "--idle cannot be combined with --join-addr or --join-token.")]
     [InlineData(
         "--docker-api unix:///tmp/a.sock --engine-addr unix:///tmp/a.sock",
-        "unix:///tmp/a.sock is the address of --docker-api and of the Docker Engine."
+        "unix:///tmp/a.sock is the address of both --docker-api and the Docker Engine."
     )]
-    [InlineData("--docker-api unix:///tmp/swarm-test-a.sock --docker-api-group nosuchgroup", "this machine has no group 'nosuchgroup'.")]
+    [InlineData("--docker-api unix:///tmp/swarm-test-a.sock --docker-api-group nosuchgroup", "group 'nosuchgroup' does not exist on this machine.")]
     public async Task InvalidOptions_AreOneClearError(string options, string words)
     {
         await using NodeProcess node = Start(options.Split(' '));
@@ -198,7 +198,7 @@ public sealed class DockerApiTests : IDisposable
         );
 
         Assert.Contains(
-            "is the address of --docker-api and of the Docker Engine. Set the address of the engine with --engine-addr.",
+            "is the address of both --docker-api and the Docker Engine. Set the engine's address with --engine-addr.",
             await node.WaitForExitAsync(),
             StringComparison.Ordinal
         );

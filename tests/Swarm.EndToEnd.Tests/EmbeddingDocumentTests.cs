@@ -82,7 +82,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
     private async Task<string[]> RunAsync()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/join-with-a-token.md",
+            "docs/guides/embedding.md",
             "AddReplicated<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
             ("/var/lib/app/node", Path.Combine(_home, "node"))

@@ -95,7 +95,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         );
         string output = await node.WaitForExitAsync();
 
-        AssertOneError(node, output, state, "another cluster");
+        AssertOneError(node, output, state, "a different cluster");
         Assert.Equal(before, await File.ReadAllTextAsync(Path.Combine(state, "certificates", "swarm-node.crt")));
     }
 
@@ -172,7 +172,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         );
 
         await cluster.WaitUntilAsync("swarmd prints what to do without an engine", () =>
-            Task.FromResult(Regex.IsMatch(node.Output, $"Warning: no Docker Engine responds at unix://{engine}\\. .*--executor process"))
+            Task.FromResult(Regex.IsMatch(node.Output, $"Warning: no Docker Engine is responding at unix://{engine}\\. .*--executor process"))
         );
         await cluster.WaitUntilAsync("the node still joined", async () =>
             (await cluster.CtlAsync("node", "ls")).Output.Contains("engineless", StringComparison.Ordinal)

@@ -131,7 +131,7 @@ public sealed class ManagerLifeTests : IAsyncDisposable
     [Theory]
     [InlineData("--election-tick 3 --heartbeat-tick 3", "must be greater than --heartbeat-tick 3")]
     [InlineData("--heartbeat-tick 0", "--heartbeat-tick must be at least 1")]
-    [InlineData("--force-new-cluster", "contains no log of a manager")]
+    [InlineData("--force-new-cluster", "contains no manager log")]
     public async Task FlagsThatCannotBe_AreRejectedInOneLine(string flags, string words)
     {
         string state = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;

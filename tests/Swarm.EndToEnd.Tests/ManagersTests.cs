@@ -64,7 +64,7 @@ public sealed class ManagersTests
         NodeProcess again = cluster.StartManager();
 
         await cluster.WaitUntilAsync("the manager prints what is missing", () =>
-            Task.FromResult(again.Output.Contains("missing in", StringComparison.Ordinal))
+            Task.FromResult(again.Output.Contains("missing from", StringComparison.Ordinal))
         );
         Assert.Contains("swarmctl node demote", again.Output, StringComparison.Ordinal);
     }

@@ -40,7 +40,7 @@ public sealed class NetworkDoctorTests(NetworkCluster cluster)
         cluster.SetMtu(host: 3, 1500);
 
         Assert.Equal(1, broken.ExitCode);
-        Assert.Matches(@"packets of more than 12\d\d bytes are lost between tasks on node-1 and node-3", broken.Output);
+        Assert.Matches(@"packets larger than 12\d\d bytes are dropped between tasks on node-1 and node-3", broken.Output);
         Assert.Contains("the administrator of the links between node-2 and node-3", broken.Output, StringComparison.Ordinal);
         Assert.DoesNotContain((await cluster.CtlAsync("service", "ls")).Rows, static r => r[1] == "network-doctor");
         await cluster.RemoveAsync("shop");

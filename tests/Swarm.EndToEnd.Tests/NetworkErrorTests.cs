@@ -72,7 +72,7 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
         ToolResult doctor = await cluster.CtlFromOutsideAsync("network", "doctor", "--network", "small", "--network", "large");
         Assert.Contains("from 3 nodes.", doctor.Output, StringComparison.Ordinal);
         Assert.Contains("network small has no free address, so it was not checked", doctor.Output, StringComparison.Ordinal);
-        Assert.DoesNotContain("correct this on", doctor.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("fix this on", doctor.Output, StringComparison.Ordinal);
 
         await cluster.RemoveAsync("crowd");
         (await cluster.CtlAsync("network", "rm", "small")).Succeeded();
@@ -111,7 +111,7 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
 
         Assert.Equal(1, doctor.ExitCode);
         Assert.Contains(
-            "node-2 reports: Port 30091/tcp of this host is not published: another program uses it",
+            "node-2 reports: Port 30091/tcp is not published on this host: it is in use by another process",
             doctor.Output,
             StringComparison.Ordinal
         );

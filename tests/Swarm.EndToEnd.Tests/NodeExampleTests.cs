@@ -47,7 +47,7 @@ public sealed class NodeExampleTests : IDisposable
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(managers: 1, workers: 3);
         ExampleNodes.Client = cluster.Client;
 
-        await DocumentedCode.RunAsync("docs/guides/join-with-a-token.md", "NodeRole.Worker", _client);
+        await DocumentedCode.RunAsync("docs/guides/embedding.md", "NodeRole.Worker", _client);
 
         await cluster.WaitUntilAsync("three managers", _ => cluster.Leader.Node!.Manager!.ManagerStatuses.Members.Count == 3);
     }
@@ -93,7 +93,7 @@ public sealed class NodeExampleTests : IDisposable
         string token = (await client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).RootCa.JoinTokens.Worker;
 
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/join-with-a-token.md",
+            "docs/guides/embedding.md",
             "Cluster.IsOptional",
             ("options.Cluster.IsOptional = true)", $"{{ options.Cluster.IsOptional = true; options.StateDirectory = \"{_home}/node\"; }})"),
             ("10.0.0.1:4242", address),

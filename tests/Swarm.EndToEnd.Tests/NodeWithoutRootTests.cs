@@ -42,7 +42,7 @@ public sealed class NodeWithoutRootTests
         ToolResult result = await Tool.RunProgramAsync("setpriv", null, [.. asUnknownUser, .. node, .. listen]);
 
         Assert.NotEqual(0, result.ExitCode);
-        Assert.Contains("Set the environment variable HOME", result.Error, StringComparison.Ordinal);
+        Assert.Contains("Set the HOME environment variable", result.Error, StringComparison.Ordinal);
         directory.Delete(recursive: true);
     }
 }

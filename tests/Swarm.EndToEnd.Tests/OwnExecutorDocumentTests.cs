@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the programs of docs/guides/own-executor.md.</summary>
+/// <summary>Runs the programs of docs/guides/custom-executor.md.</summary>
 public sealed class OwnExecutorDocumentTests : IDisposable
 {
-    private const string Document = "docs/guides/own-executor.md";
+    private const string Document = "docs/guides/custom-executor.md";
 
     private readonly string _home = Directory.CreateTempSubdirectory("own-executor-").FullName;
 

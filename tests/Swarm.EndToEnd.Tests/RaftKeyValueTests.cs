@@ -250,8 +250,8 @@ public sealed partial class RaftKeyValueTests
                     (HttpMethod.Patch, "kv/max", "1", HttpStatusCode.Conflict, "64-bit integers"),
                     (HttpMethod.Patch, "kv/none", "x", HttpStatusCode.Conflict, "64-bit integers"),
                     (HttpMethod.Put, "kv/large", new string('v', (1024 * 1024) + 1), HttpStatusCode.RequestEntityTooLarge, "1048576 bytes"),
-                    (HttpMethod.Get, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
-                    (HttpMethod.Delete, "kv/none", null, HttpStatusCode.NotFound, "no key 'none'"),
+                    (HttpMethod.Get, "kv/none", null, HttpStatusCode.NotFound, "key 'none' not found"),
+                    (HttpMethod.Delete, "kv/none", null, HttpStatusCode.NotFound, "key 'none' not found"),
                     (HttpMethod.Put, "members/9", "nowhere", HttpStatusCode.BadRequest, "'nowhere'"),
                     (HttpMethod.Delete, "members/9", null, HttpStatusCode.BadRequest, "no member 9"),
                 ]
@@ -279,7 +279,7 @@ public sealed partial class RaftKeyValueTests
         await AssertFailsAsync("Raft:Id", "--Raft:Id=x");
         await AssertFailsAsync("Members", group.Arguments(4, 3));
         await AssertFailsAsync("cannot lock", [.. group.Arguments(2, 3), $"--Raft:Directory={group.Data(1)}"]);
-        await AssertFailsAsync("not of", [.. group.Arguments(4, 4), $"--Raft:Directory={group.Data(2)}"]);
+        await AssertFailsAsync("the directory belongs to", [.. group.Arguments(4, 4), $"--Raft:Directory={group.Data(2)}"]);
         await AssertFailsAsync("in use", [.. group.Arguments(2, 3), $"--urls=http://{group.HttpAddress(1)}"]);
 
         static async Task AssertFailsAsync(string words, params string[] args)

@@ -55,14 +55,14 @@ public sealed class RolloutTests(ITestOutputHelper output) : IAsyncDisposable
         foreach (string tenant in tenants)
         {
             string owner = await _http.GetStringAsync(new Uri($"{_urls[(2 * Replicas) - 1]}/tenants/{tenant}"), cancel);
-            Assert.StartsWith($"{tenant} runs in process", owner, StringComparison.Ordinal);
+            Assert.StartsWith($"{tenant} is running in process", owner, StringComparison.Ordinal);
         }
 
         string socket = Path.Combine(_home, $"{Replicas}", "swarm.sock");
         await Eventually.TrueAsync("only the new hosts are nodes", async () =>
             (await Swarmctl.RunAsync(socket, "node", "ls")).Rows.Count() == Replicas
         );
-        Assert.Contains("needs no recovery", (await Swarmctl.RunAsync(socket, "cluster", "recover")).Error, StringComparison.Ordinal);
+        Assert.Contains("does not need recovery", (await Swarmctl.RunAsync(socket, "cluster", "recover")).Error, StringComparison.Ordinal);
     }
 
     [Fact]

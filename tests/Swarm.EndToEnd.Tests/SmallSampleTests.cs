@@ -16,5 +16,5 @@ public sealed class SmallSampleTests
 
     [Fact]
     public async Task StoreController_WritesInTheEntryOfTheCommand() =>
-        Assert.Equal("one entry has added: Secret, Config", (await Tool.RunAsync("StoreController", env: null)).Succeeded().Output.Trim());
+        Assert.Equal("one entry added: Secret, Config", (await Tool.RunAsync("StoreController", env: null)).Succeeded().Output.Trim());
 }

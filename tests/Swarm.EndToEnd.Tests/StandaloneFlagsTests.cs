@@ -5,12 +5,12 @@ namespace Swarm.EndToEnd.Tests;
 public sealed class StandaloneFlagsTests
 {
     [Theory]
-    [InlineData("--standalone", "there are no Docker Engines")]
+    [InlineData("--standalone", "no Docker Engines are configured")]
     [InlineData("--standalone -H ftp://node1", "must be tcp://HOST:PORT or unix:///PATH, not ftp://node1")]
     [InlineData("--standalone -H node1:2375,tcp://node1:2375", "tcp://node1:2375 is listed twice")]
     [InlineData("--standalone -H node1:2375 --strategy best", "unknown strategy 'best'. Use spread, binpack or random.")]
-    [InlineData("--standalone -H node1:2375 --idle", "--standalone excludes --idle")]
-    [InlineData("-H node1:2375", "--host needs --standalone.")]
+    [InlineData("--standalone -H node1:2375 --idle", "--standalone cannot be combined with --idle")]
+    [InlineData("-H node1:2375", "--host requires --standalone.")]
     public async Task InvalidOptions_EndWithOneError(string options, string error)
     {
         string directory = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;

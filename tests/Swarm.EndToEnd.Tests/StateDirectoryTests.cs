@@ -172,7 +172,7 @@ public sealed class StateDirectoryTests
             );
 
             Assert.Contains(
-                "contains no node of a cluster",
+                "does not contain a cluster node",
                 Assert.Single((await node.WaitForExitAsync()).Split('\n')),
                 StringComparison.Ordinal
             );
@@ -221,7 +221,7 @@ public sealed class StateDirectoryTests
             }
 
             await using NodeProcess again = NodeProcess.Start(["init", .. options]);
-            Assert.Contains("already contains a node", await again.WaitForExitAsync(), StringComparison.Ordinal);
+            Assert.Contains("already contains a cluster node", await again.WaitForExitAsync(), StringComparison.Ordinal);
             Assert.Equal(1, again.ExitCode);
 
             Directory.Delete(state, recursive: true);
@@ -284,7 +284,7 @@ public sealed class StateDirectoryTests
     {
         await using NodeProcess node = NodeProcess.Start("-d", "", "--executor", "process");
 
-        Assert.Equal("Error: the state directory is missing. Set it with --state-dir DIR.", await node.WaitForExitAsync());
+        Assert.Equal("Error: a state directory is required. Set it with --state-dir DIR.", await node.WaitForExitAsync());
         Assert.Equal(1, node.ExitCode);
     }
 }

@@ -11,8 +11,8 @@ public sealed class WorkDocumentTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("docs/guides/background-work.md", "sends mails", "replica 3 sends mails")]
-    [InlineData("docs/guides/leader-only.md", "LeaderContext term", "creates invoices in term ")]
+    [InlineData("docs/guides/background-services.md", "sends mails", "replica 3 sends mails")]
+    [InlineData("docs/guides/locks-and-leader-election.md", "LeaderContext term", "creates invoices in term ")]
     [InlineData("docs/guides/deploy-your-application.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
     [InlineData("docs/guides/autoscaling.md", "perReplica: 50", "replica 3 sends mails")]
     public async Task Example_DoesWhatThePageSays(string document, string words, string expected)
@@ -44,7 +44,7 @@ public sealed class WorkDocumentTests : IDisposable
             await host.Services.GetRequiredService<Swarm.Client.SwarmClient>().Secrets.CreateAsync(secret);
             """;
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/background-work.md",
+            "docs/guides/background-services.md",
             "work.Secret(",
             ("/var/lib/app/node", $"{_home}/node"),
             (
@@ -93,11 +93,11 @@ public sealed class WorkDocumentTests : IDisposable
     [Theory]
     [Level(TestLevel.Smoke)]
     [InlineData("docs/guides/job-queue.md", "AddJob<SendMail, MailHandler>", "sent the mail of order 7")]
-    [InlineData("docs/guides/job-limits.md", "AddJob<Sync, SyncHandler>", "the small tenant has not waited")]
+    [InlineData("docs/guides/job-concurrency.md", "AddJob<Sync, SyncHandler>", "the small tenant has not waited")]
     [InlineData("docs/guides/job-batches.md", "AddJob<Resize, AlbumHandler>", "publishes 2 pictures, 0 have failed\nannounces summer")]
-    [InlineData("docs/guides/job-middleware.md", "AddJobMiddleware<TenantMiddleware>", "creates the report of acme")]
+    [InlineData("docs/guides/job-queue.md", "AddJobMiddleware<TenantMiddleware>", "creates the report of acme")]
     [InlineData("docs/guides/schedules.md", "AddJob<Digest, DigestHandler>", "sends the digest of acme")]
-    [InlineData("docs/guides/locks.md", "AddLocks()", "imports with the fencing token ")]
+    [InlineData("docs/guides/locks-and-leader-election.md", "AddLocks()", "imports with the fencing token ")]
     public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
         string printed = await DocumentedCode.RunAsync(page, words, ("/var/lib/app/node", $"{_home}/node"));
@@ -110,7 +110,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task History_HasTheJobThatHasSucceeded()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/inspect-work.md",
+            "docs/guides/job-retries-and-monitoring.md",
             "IJobManager",
             ("/var/lib/app/node", $"{_home}/node")
         );
@@ -122,7 +122,7 @@ public sealed class WorkDocumentTests : IDisposable
     [Level(TestLevel.Smoke)]
     public async Task Broadcast_ItsExamplesRun()
     {
-        const string Page = "docs/guides/broadcast.md";
+        const string Page = "docs/guides/scale-out-aspnet-core.md";
         const string StartAndStop =
             """app.Urls.Add("http://127.0.0.1:0"); await app.StartAsync(); Console.WriteLine("listens"); await app.StopAsync();""";
 
@@ -148,7 +148,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task FailedImport_TellsTheUser()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/job-failures.md",
+            "docs/guides/job-retries-and-monitoring.md",
             "AddJobFailureHandler<Import, ImportFailed>",
             ("/var/lib/app/node", $"{_home}/node"),
             ("await host.WaitForShutdownAsync();", StopAfter("tells the user"))
@@ -186,7 +186,7 @@ public sealed class WorkDocumentTests : IDisposable
             var services =
             """;
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/workers.md",
+            "docs/guides/job-concurrency.md",
             "AddSwarmJobClient",
             ("importer.swarm", $"{_home}/importer.swarm"),
             ("var services =", cluster),
@@ -272,7 +272,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task SharedConfig_IsChanged_TheMonitorFires()
     {
         string printed = await DocumentedCode.RunAsync(
-            "docs/guides/web-applications.md",
+            "docs/guides/scale-out-aspnet-core.md",
             "AddSharedConfig",
             ("/var/lib/app/node", $"{_home}/node"),
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\"])"),
@@ -389,7 +389,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task Terms_OldWriterContinuesAfterAPause_CannotChangeAnyRow()
     {
         const long OldTerm = 1L << 40;
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/guides/leader-only.md"));
+        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/guides/locks-and-leader-election.md"));
         string[] sql = [.. page.Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
         using (SqliteConnection database = OpenDatabase())
         {

@@ -139,10 +139,9 @@ public sealed class GatewayTests
         Assert.Equal("web.1 web.example /", (await gateway.GetAsync("web.example", "/")).Body);
         Assert.Equal(
             [
-                "service copy is not published at web.example/, because the older service web is there. "
-                    + "Change the labels swarm.gateway.host or swarm.gateway.path of one of them",
-                "service wrong is not published: "
-                    + "the label swarm.gateway.path is \"api\": use the first segments of the path, for example /api",
+                "service copy is not published at web.example/ because the older service web already uses that route. Change the "
+                    + "swarm.gateway.host or swarm.gateway.path label on one of them",
+                "service wrong is not published: invalid value \"api\" for label swarm.gateway.path: use a path prefix, for example /api",
             ],
             gateway.Log.Warnings.Order(StringComparer.Ordinal)
         );

@@ -55,7 +55,7 @@ public sealed class AddSwarmNodeTests : IDisposable
 
     [Theory]
     [InlineData("", "", "", "0.0.0.0:4242", "the state directory is missing")]
-    [InlineData("state", "", "let-me-in", "0.0.0.0:4242", "but no address of a manager")]
+    [InlineData("state", "", "let-me-in", "0.0.0.0:4242", "but the address of the manager to join is missing")]
     [InlineData("state", "127.0.0.1:1", "let-me-in", "0.0.0.0:4242", "join token")]
     [InlineData("state", "", "", "here", "--listen-remote-api")]
     public async Task Start_EachWrongOption_IsOneLine(string state, string address, string token, string listen, string words)
@@ -91,7 +91,7 @@ public sealed class AddSwarmNodeTests : IDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.EndsWith("set another --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen).", e.Message, StringComparison.Ordinal);
+        Assert.EndsWith("set a different --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen).", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -264,7 +264,7 @@ public sealed class AddSwarmNodeTests : IDisposable
             .Post(new Action(static () => throw new FormatException("a bug")));
 
         await Eventually.TrueAsync(() => node.Status.Phase == SwarmNodePhase.Stopped || node.Status.State == SwarmNodeState.Failed);
-        await log.LineAsync("Critical: unexpected error in the part 'defect'");
+        await log.LineAsync("Critical: unexpected error in node component 'defect'");
         HealthCheckResult health = SwarmNodeHealthCheck.Check(node.Status, HealthStatus.Unhealthy);
         Assert.Equal(HealthStatus.Unhealthy, health.Status);
         Assert.Contains("a bug", health.Description, StringComparison.Ordinal);

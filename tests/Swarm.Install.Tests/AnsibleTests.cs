@@ -99,7 +99,7 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         await AssertFailsAsync("node-4 is in removed and workers. Keep only one of these lines.");
 
         _inventory = correct.Replace("swarm_options: []", "swarm_options: ['--log-levl debug']", StringComparison.Ordinal);
-        await AssertFailsAsync("unknown option '--log-levl'. Perhaps you mean --log-level.");
+        await AssertFailsAsync("unknown option '--log-levl'. Did you mean --log-level?");
 
         _inventory = correct
             .Replace("disk: ssd", "disk: nvme", StringComparison.Ordinal)

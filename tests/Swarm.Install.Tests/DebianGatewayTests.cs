@@ -84,7 +84,7 @@ public sealed class DebianGatewayTests(ITestOutputHelper output)
         await RunAsync(
             "swarmctl cluster update default --autolock; swarmctl cluster unlock-key default | grep -o 'SWMKEY[^ ]*' >/run/swarmd.key"
         );
-        await UntilAsync("journalctl -u swarmd | grep 'renewed the certificate'");
+        await UntilAsync("journalctl -u swarmd | grep 'renewed the node certificate'");
         await machines.SucceedAsync("node-2", "systemctl stop swarmd");
         await RestartAsync("python3 visit.py fast systemctl restart swarmd");
         await RunAsync("! timeout 10 swarmctl secret create needs-a-leader cert.pem");

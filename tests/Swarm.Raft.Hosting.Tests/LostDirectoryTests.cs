@@ -74,7 +74,7 @@ public sealed class LostDirectoryTests
         ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() =>
             hosts[3].RemoveMemberAsync(2).WaitAsync(TestLimits.Hang)
         );
-        Assert.Contains($"returned as member {hosts[2].Id}.", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"rejoined as member {hosts[2].Id}.", error.Message, StringComparison.Ordinal);
 
         hosts.Kill(1);
         Assert.Equal(13, await hosts.AddAsync(2, 1));
@@ -114,16 +114,16 @@ public sealed class LostDirectoryTests
         string[] messages = ["", "", "", ""];
         for (ulong id = 1; id <= 3; id++)
         {
-            while (!messages[id].Contains("the directories of the members 1, 2 were lost", StringComparison.Ordinal))
+            while (!messages[id].Contains("the directories of members 1, 2 were lost", StringComparison.Ordinal))
             {
                 messages[id] = (await Assert.ThrowsAsync<RaftException>(() => hosts.AddAsync(id, 1))).Message;
             }
         }
 
         Assert.Single(messages[1..].Distinct());
-        Assert.Contains("First start the programs of the members 4, which can have later entries.", messages[1], StringComparison.Ordinal);
+        Assert.Contains("First start members 4, which may have newer entries.", messages[1], StringComparison.Ordinal);
         Assert.Contains(
-            "start the program of member 3, which has the latest state, with ForceNewGroup = \"",
+            "start member 3, which has the latest state, with ForceNewGroup = \"",
             messages[1],
             StringComparison.Ordinal
         );
@@ -157,7 +157,7 @@ public sealed class LostDirectoryTests
 
         Assert.Equal(2, await hosts.AddAsync(1, 1));
         Assert.Single(hosts.Problems, p =>
-            p.Contains($"{log}: the last 8 bytes are incomplete and were removed", StringComparison.Ordinal)
+            p.Contains($"{log}: the last 8 bytes were incomplete and have been truncated", StringComparison.Ordinal)
         );
     }
 

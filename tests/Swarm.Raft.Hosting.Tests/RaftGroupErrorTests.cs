@@ -42,7 +42,7 @@ public sealed class RaftGroupErrorTests : IDisposable
             // The first start needs all members.
             await first.StartAsync();
             await second.StartAsync();
-            await WaitForAsync(first, $"These did not respond yet: 3 ({addresses[2]}).");
+            await WaitForAsync(first, $"These members have not responded yet: 3 ({addresses[2]}).");
             await third.StartAsync();
             await Eventually.TrueAsync(() => third.Members.Count > 0);
         }
@@ -78,7 +78,7 @@ public sealed class RaftGroupErrorTests : IDisposable
         RaftException error = await ProposeAsync(group);
         await group.DisposeAsync();
 
-        string advice = $"delete the directory '{_home}' and start this program again.";
+        string advice = $"delete the directory '{_home}' and restart this application.";
         Assert.Equal(RaftErrorCode.Stopped, error.Code);
         Assert.Contains(advice, error.Message, StringComparison.Ordinal);
         Assert.Contains(advice, Assert.Single(_log.Events, static e => e.Id == 804).Text, StringComparison.Ordinal);
@@ -100,7 +100,7 @@ public sealed class RaftGroupErrorTests : IDisposable
         RaftException error = await Assert.ThrowsAsync<RaftException>(() => group.ProposeAsync(new byte[1]).WaitAsync(TestLimits.Hang));
 
         Assert.IsType<ArgumentOutOfRangeException>(error.InnerException);
-        Assert.Contains("Change Apply", error.Message, StringComparison.Ordinal);
+        Assert.Contains("Fix Apply", error.Message, StringComparison.Ordinal);
         HealthReportEntry entry = (await health.CheckHealthAsync()).Entries["raft-votes"];
         Assert.Equal((HealthStatus.Unhealthy, error.Message), (entry.Status, entry.Description));
     }
@@ -144,7 +144,7 @@ public sealed class RaftGroupErrorTests : IDisposable
         ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() => PayAsync(new() { ["a"] = 100m, ["b"] = 0.5m }));
 
         Assert.Contains("was already applied", error.Message, StringComparison.Ordinal);
-        Assert.Contains("do not retry it under a new id", error.Message, StringComparison.Ordinal);
+        Assert.Contains("do not retry it under a new ID", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

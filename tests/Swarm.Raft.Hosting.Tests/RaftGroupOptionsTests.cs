@@ -81,7 +81,8 @@ public sealed class RaftGroupOptionsTests : IDisposable
 
         Assert.StartsWith("The Raft group 'billing' cannot start.", error.Message, StringComparison.Ordinal);
         foreach (
-            string part in (string[])["Directory is not set", "Members must contain the address of this member", "'here' is not an address"]
+            string part in (string[])
+                ["Directory is not set", "Members must contain this member's address", "'here' is not a valid host:port address"]
         )
         {
             Assert.Contains(part, error.Message, StringComparison.Ordinal);

@@ -101,7 +101,7 @@ public sealed class RaftGroupTests
         ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() =>
             hosts[left[0]].AddMemberAsync(removed, "127.0.0.1:1").WaitAsync(TestLimits.Hang)
         );
-        Assert.Contains("must not be used again", error.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot be reused", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -15,7 +15,7 @@ public sealed class RpcErrorsTests
         var last = new SocketException((int)SocketError.ConnectionReset);
         var cause = new HttpRequestException("Broken\noff", new IOException("outer", last));
         SwarmException error = RpcErrors.ToSwarmException(new RpcException(new Status(StatusCode.Unavailable, detail, cause)));
-        Assert.Equal((SwarmErrorCode.Unavailable, $"the connection broke: {last.Message}"), (error.Code, error.Message));
+        Assert.Equal((SwarmErrorCode.Unavailable, $"the connection was lost: {last.Message}"), (error.Code, error.Message));
     }
 
     [Theory]

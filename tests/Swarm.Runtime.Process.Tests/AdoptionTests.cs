@@ -131,7 +131,7 @@ public sealed class AdoptionTests : IAsyncDisposable
 
         Exception? error = await Record.ExceptionAsync(() => WaitAsync(_fixture.Controller(Shell("exit 0"))));
 
-        Assert.Equal(isSameBoot ? null : "the task does not run, because its machine has restarted", error?.Message);
+        Assert.Equal(isSameBoot ? null : "the task stopped because its machine restarted", error?.Message);
     }
 
     [Fact]

@@ -17,7 +17,7 @@ public sealed class BadInputTests : IAsyncDisposable
     public static TheoryData<ProcessSpec, string> Rejected =>
         new()
         {
-            { new ProcessSpec(), "the specification contains no command" },
+            { new ProcessSpec(), "the spec does not specify a command" },
             {
                 new ProcessSpec { Command = "no-such-program-xyz" },
                 "command not found: no-such-program-xyz (PATH is "
@@ -142,7 +142,7 @@ public sealed class BadInputTests : IAsyncDisposable
     [Theory]
     [InlineData(1L, 0L, "this node does not support a memory limit")]
     [InlineData(0L, 1L, "this node does not support a cpu limit")]
-    [InlineData(-1L, 0L, "limits of memory and cpu must not be negative")]
+    [InlineData(-1L, 0L, "memory and CPU limits must not be negative")]
     public async Task Prepare_LimitsThatCannotBeKept_AreRejected(long memory, long cpu, string reason)
     {
         ClusterTask task = _fixture.Task(ExecutorFixture.Shell("exit 0"));
@@ -193,7 +193,7 @@ public sealed class BadInputTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData("", "ProcessExecutorOptions.StateDirectory must be given.")]
+    [InlineData("", "ProcessExecutorOptions.StateDirectory must be set.")]
     [InlineData("relative", "ProcessExecutorOptions.StateDirectory must be an absolute path.")]
     public void New_BadOptions_AreRejectedByName(string directory, string message) =>
         Assert.Equal(

@@ -292,7 +292,7 @@ public sealed class ProcessLifeTests : IAsyncDisposable
 
         _fixture.TakeOver();
         string[] lines = [.. log.Collector.GetSnapshot().Select(static line => line.Message)];
-        Assert.Contains("Task running: stopped and removed, because this node no longer has the task", lines);
+        Assert.Contains("Task running: stopped and removed because the task is no longer assigned to this node", lines);
         Assert.Contains("Task ended: deleted the files of this old task", lines);
     }
 

@@ -29,7 +29,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         if (!LibC.IsRoot)
         {
             var error = await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(spec).PrepareAsync());
-            Assert.Equal("cannot run as user nobody, because the agent of this node does not run as root", error.Message);
+            Assert.Equal("cannot run as user nobody because this node's agent is not running as root", error.Message);
             return;
         }
 
@@ -86,11 +86,11 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(spec).PrepareAsync());
         if (!LibC.IsRoot)
         {
-            Assert.Equal("cannot run as user nobody, because the agent of this node does not run as root", error.Message);
+            Assert.Equal("cannot run as user nobody because this node's agent is not running as root", error.Message);
             return;
         }
 
-        Assert.StartsWith($"user nobody cannot access {closed}/in: no permission for {closed}/in. ", error.Message);
+        Assert.StartsWith($"user nobody cannot access {closed}/in: permission denied on {closed}/in. ", error.Message);
         Assert.Contains("'swarmd --process-user USER'", error.Message);
     }
 
@@ -134,7 +134,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         }
 
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
-        Assert.Contains($"no permission for {closed}. ", error.Message);
+        Assert.Contains($"permission denied on {closed}. ", error.Message);
         Assert.Empty(Directory.GetFileSystemEntries(_fixture.TasksDirectory));
     }
 

@@ -105,7 +105,7 @@ public sealed class BaseClassTests
     {
         var controller = new OwnController(Mine) { WaitError = new OperationCanceledException() };
         TaskExitException ended = await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync());
-        Assert.Equal((TaskExitException.UnknownExitCode, "task: the work was cancelled"), (ended.ExitCode, ended.Message));
+        Assert.Equal((TaskExitException.UnknownExitCode, "task: the work was canceled"), (ended.ExitCode, ended.Message));
 
         // An HTTP client reports its timeout in this way. The work may still run.
         var slow = new OwnController(Mine) { WaitError = new OperationCanceledException("timeout", new TimeoutException()) };

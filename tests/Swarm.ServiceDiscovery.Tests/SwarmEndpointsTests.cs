@@ -74,7 +74,7 @@ public sealed class SwarmEndpointsTests
         await endpoints.FindAsync(Web, Cancellation);
         await endpoints.FindAsync(pricing, Cancellation);
         await endpoints.FindAsync(pricing, Cancellation);
-        Assert.Matches("^the service pricing has no endpoint.*: no task runs yet", Assert.Single(log.Lines));
+        Assert.Matches("^service pricing has no endpoints.*: no task is running yet", Assert.Single(log.Lines));
 
         await manager.CreateAsync(Make.Task("t2", "s2", "n1"));
         await manager.CreateAsync(Make.Task("t3", "s2", "n1", reported: [Make.Port(8003, 8003)]));
@@ -87,7 +87,7 @@ public sealed class SwarmEndpointsTests
         );
 
         Assert.Equal(2, log.Lines.Count);
-        Assert.Matches("its tasks run, but report no port.*ReportPort", log.Lines[1]);
+        Assert.Matches("its tasks are running but report no port.*ReportPort", log.Lines[1]);
     }
 
     [Fact]

@@ -57,7 +57,7 @@ public sealed class FakeTimeClusterTests
             cluster.WaitUntilAsync("pigs fly", _ => false, TimeSpan.FromMinutes(1))
         );
 
-        Assert.StartsWith("This did not happen within 00:01:00: pigs fly", e.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Condition not met within 00:01:00: pigs fly", e.Message, StringComparison.Ordinal);
         Assert.Equal(TimeSpan.FromMinutes(1), _time.GetUtcNow() - start);
     }
 

@@ -34,8 +34,8 @@ public sealed class ScalingTests
         ServiceHistory history = await cluster.Client.Services.GetHistoryAsync("mailer");
         Assert.Equal(
             [
-                "0 4 mailer: 290 for 0 tasks, the target is 50 for each task. This needs 6 tasks, but the step is limited",
-                "4 6 mailer: 290 for 4 tasks, the target is 50 for each task",
+                "0 4 mailer: 290 for 0 tasks, target is 50 per task. This needs 6 tasks, but the step is limited",
+                "4 6 mailer: 290 for 4 tasks, target is 50 per task",
             ],
             history.Scaling.Decisions.Select(static d => $"{d.FromReplicas} {d.ToReplicas} {d.Reason}")
         );
@@ -196,7 +196,7 @@ public sealed class ScalingTests
         second.Fails = true;
         await cluster.AdvanceAsync(2 * Window);
         Assert.Equal((3UL, true), Scaling(cluster));
-        Assert.Contains("does not report its connections", Status(cluster.State, "web").Problem);
+        Assert.Contains("is not reporting its connections", Status(cluster.State, "web").Problem);
 
         // A client arrives just before the node closes the service.
         second.Fails = false;

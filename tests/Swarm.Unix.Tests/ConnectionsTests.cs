@@ -31,6 +31,6 @@ public sealed class ConnectionsTests
         Action call = OperatingSystem.IsLinux() ? static () => LibC.RejectLinuxLibrary("libc") : static () => _ = LibC.geteuid();
 #pragma warning restore CA1416
 
-        Assert.Contains("needs Linux", Assert.Throws<PlatformNotSupportedException>(call).Message, StringComparison.Ordinal);
+        Assert.Contains("requires Linux", Assert.Throws<PlatformNotSupportedException>(call).Message, StringComparison.Ordinal);
     }
 }

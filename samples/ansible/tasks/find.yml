@@ -1,17 +1,17 @@
 # Finds out whether this machine is a node, and whether it is a manager that responds.
-- name: Look for the certificate of a node
+- name: Check for a node certificate
   ansible.builtin.stat:
     path: /var/lib/swarmd/certificates/swarm-node.crt
   register: swarm_certificate
 
-- name: Check whether the node runs
+- name: Check whether the node is running
   ansible.builtin.command: systemctl is-active swarmd
   register: swarm_service
   changed_when: false
   failed_when: false
   when: swarm_certificate.stat.exists | default(false)
 
-- name: Correct the options of a stopped node, because they can be the reason
+- name: Update a stopped node's options in case they prevent it from starting
   ansible.builtin.template:
     src: options.j2
     dest: /etc/swarmd/options
@@ -25,7 +25,7 @@
     swarm_target: "{{ 'restarted' if swarm_corrected is changed else 'started' }}"
   when: swarm_certificate.stat.exists | default(false)
 
-- name: Look for the keys of a manager
+- name: Check for manager keys
   ansible.builtin.stat:
     path: /var/lib/swarmd/manager-keys
   register: swarm_keys
@@ -41,13 +41,13 @@
   delay: 5
   when: swarm_keys.stat.exists | default(false)
 
-- name: Remember the nodes
+- name: Record the nodes
   ansible.builtin.group_by:
     key: swarm_nodes
   changed_when: false
   when: swarm_certificate.stat.exists | default(false)
 
-- name: Remember the managers that respond
+- name: Record the reachable managers
   ansible.builtin.group_by:
     key: swarm_ready_managers
   changed_when: false

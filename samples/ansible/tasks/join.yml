@@ -5,12 +5,12 @@
   register: swarm_list
   changed_when: false
 
-- name: Demote the lost node of this machine
+- name: Demote this machine's lost node
   ansible.builtin.command: swarmctl node demote {{ item }}
   delegate_to: "{{ swarm_manager }}"
   loop: "{{ swarm_lost }}"
 
-- name: Read the address of a manager
+- name: Read a manager address
   ansible.builtin.command: swarmctl node inspect {{ swarm_manager }} --format json
   delegate_to: "{{ swarm_manager }}"
   register: swarm_contact
@@ -31,7 +31,7 @@
       token: "{{ (swarm_cluster.stdout | from_json).rootCa.joinTokens[swarm_role] }}"
 
 # Not before the new node has joined: while the lost node exists, no other node can take its name.
-- name: Remove the lost node of this machine
+- name: Remove this machine's lost node
   ansible.builtin.command: swarmctl node rm {{ item }} --force
   delegate_to: "{{ swarm_manager }}"
   register: swarm_removal

@@ -5,12 +5,12 @@
   register: swarm_list
   changed_when: false
 
-- name: Move the tasks of the node to other nodes
+- name: Drain the node
   ansible.builtin.command: swarmctl node drain {{ inventory_hostname }}
   delegate_to: "{{ swarm_manager }}"
   when: swarm_is_listed
 
-- name: Wait until no task must run on the node
+- name: Wait until the node is drained
   ansible.builtin.command: swarmctl node ps {{ inventory_hostname }} --filter desired-state=running --quiet
   delegate_to: "{{ swarm_manager }}"
   register: swarm_tasks
@@ -35,7 +35,7 @@
   delay: 2
   when: swarm_is_listed
 
-- name: Stop the node, and delete its data
+- name: Stop the node and delete its data
   when: swarm_certificate.stat.exists | default(false)
   block:
     - name: Stop the node
@@ -44,7 +44,7 @@
         state: stopped
         enabled: false
 
-    - name: Delete the data of the cluster from the machine
+    - name: Delete the cluster data from the machine
       ansible.builtin.command: swarmd leave @/etc/swarmd/options
 
 - name: Remove Swarm from the machine

@@ -12,6 +12,6 @@
       register: swarm_log
       changed_when: false
 
-    - name: Stop because the node does not start
+    - name: Report that the node failed to start
       ansible.builtin.fail:
-        msg: "{{ ['The node ' + inventory_hostname + ' does not start:'] + swarm_log.stdout_lines }}"
+        msg: "{{ ['The node ' + inventory_hostname + ' failed to start:'] + swarm_log.stdout_lines }}"

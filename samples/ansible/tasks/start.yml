@@ -22,7 +22,7 @@
 
 # After a failed attempt, systemd still tries to start the node. Without a restart, Ansible would not wait for the node, and would delete the
 # token too early.
-- name: Start the node, and wait until it belongs to the cluster
+- name: Start the node and wait until it has joined the cluster
   ansible.builtin.import_tasks: run.yml
   vars:
     swarm_target: restarted
@@ -33,12 +33,12 @@
     dest: /etc/swarmd/options
     mode: '0600'
 
-- name: Remember the node
+- name: Record the node
   ansible.builtin.group_by:
     key: swarm_nodes
   changed_when: false
 
-- name: Remember the manager
+- name: Record the manager
   ansible.builtin.group_by:
     key: swarm_ready_managers
   changed_when: false

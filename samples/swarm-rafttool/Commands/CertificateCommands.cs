@@ -26,7 +26,7 @@ internal static class CertificateCommands
     public static Command BuildRenew(StateDirectoryOptions directoryOptions, TextWriter output, TimeProvider time) =>
         directoryOptions.CreateCommand(
             "renew-certs",
-            "Issue a new certificate for the manager, with the CA key from the store",
+            "Issue a new certificate for the manager using the CA key in the store",
             [],
             (manager, _) =>
             {
@@ -36,7 +36,7 @@ internal static class CertificateCommands
                 Cluster cluster = store.Get<Cluster>(old.Organization)
                     ?? throw new SwarmException(
                         SwarmErrorCode.FailedPrecondition,
-                        $"the certificate belongs to the cluster {old.Organization}, which does not exist in the store"
+                        $"the certificate belongs to cluster {old.Organization}, which does not exist in the store"
                     );
                 if (cluster.RootCa is not { CaKey.IsEmpty: false } root)
                 {
@@ -74,7 +74,7 @@ internal static class CertificateCommands
     public static Command BuildDowngrade(StateDirectoryOptions directoryOptions, TextWriter output) =>
         directoryOptions.CreateCommand(
             "downgrade-key",
-            "Write the node's private key in the older format (SEC 1 instead of PKCS #8)",
+            "Convert the node's private key to the older format (SEC 1 instead of PKCS #8)",
             [],
             (manager, _) =>
             {
@@ -83,7 +83,7 @@ internal static class CertificateCommands
                 string pem = old.Pair.KeyPem.ToStringUtf8();
                 if (pem.Contains(Downgraded, StringComparison.Ordinal))
                 {
-                    output.WriteLine("The key already has the older format");
+                    output.WriteLine("The key is already in the older format");
                     return 0;
                 }
 
@@ -103,7 +103,7 @@ internal static class CertificateCommands
 
                 var pair = new CertificateKeyPair(old.Pair.CertificatePem, ByteString.CopyFromUtf8(key.ExportECPrivateKeyPem()));
                 directory.Save(NodeCredentials.Create(OperatingSystemCertificateIssuer.Instance, pair, old.RootPem));
-                output.WriteLine("The key has the older format now");
+                output.WriteLine("Converted the key to the older format");
                 return 0;
             }
         );

@@ -16,14 +16,14 @@ internal static class DecryptCommand
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {
-        Argument<string?> argument = new("output directory") { Arity = ArgumentArity.ZeroOrOne, Description = "The same as --output-dir" };
+        Argument<string?> argument = new("output directory") { Arity = ArgumentArity.ZeroOrOne, Description = "Same as --output-dir" };
         Option<string> option = new("--output-dir", "-o")
         {
-            Description = "Directory for the decrypted data; must be empty or not exist. The data in it is not protected",
+            Description = "Directory for the decrypted, unprotected data; must be empty or not exist",
             DefaultValueFactory = static _ => "plaintext_raft",
             HelpName = "directory",
         };
-        const string Description = "Write the log and the snapshot to another directory, without encryption";
+        const string Description = "Write a decrypted copy of the log and snapshot to another directory";
         return directoryOptions.CreateCommand("decrypt", Description, [argument, option], (manager, flags) =>
         {
             string target = Path.GetFullPath(flags.GetValue(argument) ?? flags.GetValue(option)!);

@@ -18,7 +18,7 @@ internal static class DumpLogCommand
         Option<ulong> start = new("--start") { Description = "Index of the first entry to print; 0 for the first one", HelpName = "index" };
         Option<ulong> end = new("--end") { Description = "Index of the last entry to print; 0 for the last one", HelpName = "index" };
         Option<bool> redact = StateDirectoryOptions.Redact();
-        return directoryOptions.CreateCommand("dump-wal", "Print the entries of the log", [start, end, redact], (manager, flags) =>
+        return directoryOptions.CreateCommand("dump-wal", "Print the log entries", [start, end, redact], (manager, flags) =>
         {
             ulong first = flags.GetValue(start);
             ulong last = flags.GetValue(end) is > 0 and var given ? given : ulong.MaxValue;

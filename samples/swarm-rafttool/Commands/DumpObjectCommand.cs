@@ -31,10 +31,10 @@ internal static class DumpObjectCommand
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output)
     {
         Argument<string> type = new("type") { Description = string.Join(", ", Kinds.Keys) };
-        Option<string> id = new("--id") { Description = "Only the object with this id", HelpName = "id" };
-        Option<string> name = new("--name") { Description = "Only the object with this name", HelpName = "name" };
+        Option<string> id = new("--id") { Description = "Only print the object with this ID", HelpName = "id" };
+        Option<string> name = new("--name") { Description = "Only print the object with this name", HelpName = "name" };
         Option<bool> redact = StateDirectoryOptions.Redact();
-        const string Description = "Print objects of the store, from the snapshot and the log";
+        const string Description = "Print store objects from the snapshot and the log";
         return directoryOptions.CreateCommand("dump-object", Description, [type, id, name, redact], (manager, flags) =>
         {
             string kind = flags.GetRequiredValue(type);

@@ -15,7 +15,7 @@ internal static class VerifyCommand
     /// <param name="directoryOptions">The state directory options.</param>
     /// <param name="output">Receives the output.</param>
     public static Command Build(StateDirectoryOptions directoryOptions, TextWriter output) =>
-        directoryOptions.CreateCommand("verify", "Read and check everything; the exit code is 1 if there are errors", [], (manager, _) =>
+        directoryOptions.CreateCommand("verify", "Verify all data; the exit code is 1 if there are errors", [], (manager, _) =>
             Run(manager, output)
         );
 
@@ -40,8 +40,8 @@ internal static class VerifyCommand
         if (manager.Recovery.TruncatedFile is { } file)
         {
             output.WriteLine(
-                $"Incomplete: {file} from offset {manager.Recovery.TruncatedOffset} on. The next start truncates it. No "
-                    + "acknowledged data is lost"
+                $"Incomplete: {file} from offset {manager.Recovery.TruncatedOffset}. The next start will truncate it. No acknowledged data "
+                    + "is lost"
             );
         }
 

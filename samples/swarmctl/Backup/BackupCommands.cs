@@ -16,9 +16,9 @@ internal static class BackupCommands
     {
         Argument<string> file = File();
         Option<bool> force = new("--force", "-f") { Description = "Overwrite an existing file after the new backup is complete" };
-        Option<bool> other = new("--other-cluster") { Description = "With --force: also overwrite the backup of another cluster" };
-        Option<string?> key = KeyFile("Encrypt the backup with the text in this file");
-        const string Description = "Save everything that users have configured in a running cluster to a file";
+        Option<bool> other = new("--other-cluster") { Description = "With --force, also overwrite a backup of a different cluster" };
+        Option<string?> key = KeyFile("Encrypt the backup with the key in this file");
+        const string Description = "Back up the configuration of a running cluster to a file";
         return cli.CreateCommand("backup", Description, [file, force, other, key], async run =>
         {
             var options = new SaveBackupOptions
@@ -36,12 +36,12 @@ internal static class BackupCommands
     public static Command Restore(Cli cli)
     {
         Argument<string> file = File();
-        Option<bool> check = new("--check") { Description = "Only check the file and show its content, without a connection to a cluster" };
+        Option<bool> check = new("--check") { Description = "Verify the file and show its contents without connecting to a cluster" };
         Option<bool> merge = new("--merge")
         {
-            Description = "Allow a cluster that already has services: add missing objects, keep the settings of the cluster",
+            Description = "Restore into a cluster that already has services: add missing objects and keep its settings",
         };
-        Option<string?> key = KeyFile("Decrypt the backup with the text in this file");
+        Option<string?> key = KeyFile("Decrypt the backup with the key in this file");
         return cli.CreateCommand("restore", "Restore a backup into a new cluster", [file, check, merge, key], async run =>
         {
             if (run.Get(check))
@@ -54,7 +54,7 @@ internal static class BackupCommands
 
             var options = new RestoreBackupOptions { Merge = run.Get(merge), Key = Key(run.Get(key)) };
             RestoreSummary restored = await run.Client.Backups.RestoreAsync(run.Get(file), options, run.Cancellation);
-            string resumed = restored.Resumed ? "continued an interrupted restore: " : "";
+            string resumed = restored.Resumed ? "resumed an interrupted restore: " : "";
             string from = $"{restored.Backup.ClusterName} ({restored.Backup.ClusterId})";
             run.Output.WriteLine(
                 string.Create(
@@ -71,14 +71,14 @@ internal static class BackupCommands
     {
         foreach (string difference in restored.Differences)
         {
-            await run.Cli.Error.WriteLineAsync($"Warning: not restored, because {difference}.");
+            await run.Cli.Error.WriteLineAsync($"Warning: not restored because {difference}.");
         }
 
         if (restored.Skipped > 0)
         {
             await run.Cli.Error.WriteLineAsync(
-                $"Warning: the cluster keeps {Human.Count((int)restored.Skipped, "object")} of its own. To get those of the backup instead, "
-                    + "restore it into a new cluster whose hosts start with the option WaitsForRestore."
+                $"Warning: the cluster kept {Human.Count((int)restored.Skipped, "object")} of its own. To use the backup's versions "
+                    + "instead, restore it into a new cluster whose hosts start with the WaitsForRestore option."
             );
         }
     }
@@ -99,10 +99,11 @@ internal static class BackupCommands
             string[] former = [.. backup.Nodes.Where(n => Meets(n, constraints)).Select(Names.NodeName)];
             string before = former.Length > 0 ? $" (in the backup: {string.Join(", ", former)})" : "";
             string advice = constraints.Any(static c => c.Contains("node.labels.", StringComparison.OrdinalIgnoreCase))
-                ? "Labels of nodes are not restored. Set them with \"swarmctl node update NODE --label-add KEY=VALUE\""
-                : "Add such a node, or change the constraints";
+                ? "Node labels are not restored. Set them with \"swarmctl node update NODE --label-add KEY=VALUE\""
+                : "Add a matching node or change the constraints";
             await run.Cli.Error.WriteLineAsync(
-                $"Warning: service {service.Spec.Annotations.Name} waits for a node with {string.Join(" and ", constraints)}{before}. {advice}."
+                $"Warning: service {service.Spec.Annotations.Name} is waiting for a node with {string.Join(" and ", constraints)}{before}. "
+                    + $"{advice}."
             );
         }
     }
@@ -110,7 +111,7 @@ internal static class BackupCommands
     private static bool Meets(Node node, string[] constraints) =>
         constraints.All(c => ConstraintExpression.TryParse(c, out ConstraintExpression? constraint, out _) && constraint.Matches(node));
 
-    private static Argument<string> File() => new("file") { Description = "Path of the backup file" };
+    private static Argument<string> File() => new("file") { Description = "Path to the backup file" };
 
     private static Option<string?> KeyFile(string description) => new("--key-file") { Description = description, HelpName = "path" };
 
@@ -128,7 +129,7 @@ internal static class BackupCommands
 
         // In a container, .NET caps the heap at 75% of the memory limit.
         fields.Add(
-            "Needs memory",
+            "Memory needed",
             $"{Human.Bytes(backup.RequiredMemory)}, or a container with {Human.Bytes(backup.RequiredMemory / 3 * 4)}"
         );
         fields.Add(

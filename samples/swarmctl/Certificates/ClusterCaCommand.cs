@@ -17,24 +17,24 @@ internal static class ClusterCaCommand
     /// <param name="name">The cluster name argument.</param>
     public static Command Build(Cli cli, Argument<string> name)
     {
-        Option<bool> rotate = new("--rotate") { Description = "Replace the root certificate and all certificates of the nodes" };
+        Option<bool> rotate = new("--rotate") { Description = "Rotate the root CA certificate and all node certificates" };
         Option<string?> certificate = Flag.Text(
             "--ca-cert",
-            "File with the new root certificate. Default: the managers create one",
+            "Path to the new root CA certificate (default: generate one)",
             "file"
         );
-        Option<string?> key = Flag.Text("--ca-key", "File with the key of the new root certificate", "file");
-        Option<TimeSpan?> expiry = Flag.Validity("--cert-expiry", "Validity of new certificates of nodes, at least 1h");
+        Option<string?> key = Flag.Text("--ca-key", "Path to the private key of the new root CA certificate", "file");
+        Option<TimeSpan?> expiry = Flag.Validity("--cert-expiry", "Validity period for new node certificates, at least 1h");
         Option<string[]> external = Flag.Texts(
             "--external-ca",
-            "Authority that signs for the managers: protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign,cacert=FILE",
+            "External CA that signs certificates: protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign,cacert=FILE",
             "authority"
         );
-        Option<bool> detach = new("--detach", "-d") { Description = "Do not wait until all nodes have new certificates" };
-        Option<bool> quiet = new("--quiet", "-q") { Description = "Do not show progress" };
+        Option<bool> detach = new("--detach", "-d") { Description = "Exit immediately instead of waiting for the rotation to complete" };
+        Option<bool> quiet = new("--quiet", "-q") { Description = "Suppress progress output" };
         return cli.CreateCommand(
             "ca",
-            "Show or replace the root certificate",
+            "Display or rotate the root CA",
             [name, rotate, certificate, key, expiry, external, detach, quiet],
             async run =>
             {
@@ -42,11 +42,11 @@ internal static class ClusterCaCommand
                 bool isRotating = run.Get(rotate);
                 Cli.Require(
                     isRotating || (run.Get(certificate) is null && run.Get(key) is null),
-                    "--ca-cert and --ca-key replace the root certificate: add --rotate"
+                    "--ca-cert and --ca-key require --rotate"
                 );
                 Cli.Require(
                     run.Get(key) is null || run.Get(certificate) is not null,
-                    "--ca-key needs the certificate of this key: add --ca-cert FILE"
+                    "--ca-key requires the matching certificate: add --ca-cert FILE"
                 );
                 bool isExternalSet = run.Result.IsSet(external);
                 if (isRotating || isExternalSet || run.Get(expiry) is not null)

@@ -22,7 +22,7 @@ internal static class JobHistoryCommands
         Argument<string> kind = new("kind") { Description = "Job kind" };
         Option<string?> state = Flag.OneOf(
             "--state",
-            "The list: succeeded (default), failed, retrying, cancelled, running or waiting",
+            "State to list: succeeded (default), failed, retrying, cancelled, running or waiting",
             "succeeded",
             "failed",
             "retrying",
@@ -30,10 +30,10 @@ internal static class JobHistoryCommands
             "running",
             "waiting"
         );
-        Option<string?> partition = Flag.Text("--partition", "Only jobs of this partition", "name");
-        Option<string?> error = Flag.Text("--error", "Only jobs whose error contains this text", "text");
-        Option<TimeSpan?> since = Flag.Duration("--since", "Only jobs that have got their state within this time");
-        Option<TimeSpan?> until = Flag.Duration("--until", "Only jobs that have got their state at least this time ago");
+        Option<string?> partition = Flag.Text("--partition", "Only show jobs in this partition", "name");
+        Option<string?> error = Flag.Text("--error", "Only show jobs whose error contains this text", "text");
+        Option<TimeSpan?> since = Flag.Duration("--since", "Only show jobs that entered their state within this duration");
+        Option<TimeSpan?> until = Flag.Duration("--until", "Only show jobs that entered their state at least this long ago");
         Option<long?> limit = LimitFlag();
         Option<string?> page = PageFlag();
         var flags = new ListFlags();
@@ -81,7 +81,7 @@ internal static class JobHistoryCommands
 
     public static Command Job(Cli cli)
     {
-        Argument<string> id = new("id") { Description = "Job ID such as sendmail:order-7, or a job kind if a key follows" };
+        Argument<string> id = new("id") { Description = "Job ID such as sendmail:order-7, or a job kind followed by a key" };
         Argument<string?> key = new("key") { Description = "Unique key of the job", Arity = ArgumentArity.ZeroOrOne };
         FormatFlag format = FormatFlag.ForInspect();
         return cli.CreateCommand(
@@ -106,11 +106,11 @@ internal static class JobHistoryCommands
     {
         Argument<string?> kind = OptionalKind();
         Option<long?> limit = LimitFlag();
-        Option<long?> page = Flag.Value("--page", "Continue an earlier list", "number", static text => Parse.Number(text, 0, int.MaxValue));
+        Option<long?> page = Flag.Value("--page", "Token for the next page", "number", static text => Parse.Number(text, 0, int.MaxValue));
         var flags = new ListFlags();
         return cli.CreateCommand(
             "failures",
-            "Group the failed and retrying jobs by their causes",
+            "Group failed and retrying jobs by cause",
             [kind, limit, page, .. flags.Symbols],
             async run =>
             {
@@ -147,14 +147,14 @@ internal static class JobHistoryCommands
     public static Command Stats(Cli cli)
     {
         Argument<string?> kind = OptionalKind();
-        Option<bool> hours = new("--hours") { Description = "One row for each hour, and not for each minute" };
+        Option<bool> hours = new("--hours") { Description = "Show one row per hour instead of per minute" };
         Option<long?> limit = Flag.Value("--limit", $"Number of minutes or hours (default: {DefaultPeriods})", "number", static text =>
             Parse.Number(text, 1, ClaimLimits.MaxHistoryMinutes)
         );
         var flags = new ListFlags();
         return cli.CreateCommand(
             "stats",
-            "Show the numbers and the times of jobs, by minute or by hour",
+            "Show job counts and timings by minute or hour",
             [kind, hours, limit, .. flags.Symbols],
             async run =>
             {
@@ -187,7 +187,7 @@ internal static class JobHistoryCommands
                 if (periods.Length < count)
                 {
                     await cli.Error.WriteLineAsync(
-                        $"Warning: the history has no complete numbers before {FormatTime(report.KnownSinceMs)}."
+                        $"Warning: statistics before {FormatTime(report.KnownSinceMs)} are incomplete."
                     );
                 }
             }
@@ -196,14 +196,14 @@ internal static class JobHistoryCommands
 
     public static Command Schedules(Cli cli)
     {
-        Argument<string?> id = new("id") { Description = "ID of a schedule, to list its last runs", Arity = ArgumentArity.ZeroOrOne };
-        Option<string?> prefix = Flag.Text("--prefix", "Only IDs that begin with this text", "text");
+        Argument<string?> id = new("id") { Description = "Schedule ID, to list its recent runs", Arity = ArgumentArity.ZeroOrOne };
+        Option<string?> prefix = Flag.Text("--prefix", "Only show IDs with this prefix", "text");
         Option<long?> limit = LimitFlag();
         Option<string?> page = PageFlag();
         var flags = new ListFlags();
         return cli.CreateCommand(
             "schedules",
-            "List the schedules, or the last runs of one",
+            "List schedules, or the recent runs of one schedule",
             [id, prefix, limit, page, .. flags.Symbols],
             async run =>
             {
@@ -212,7 +212,7 @@ internal static class JobHistoryCommands
                     JobSchedule schedule = Array.Find(await ListSchedulesAsync(run, one, after: "", limit: 1), s => s.Id == one)
                         ?? throw new SwarmException(
                             SwarmErrorCode.NotFound,
-                            $"the schedule '{one}' does not exist. IDs are case-sensitive"
+                            $"schedule '{one}' does not exist. IDs are case-sensitive"
                         );
                     JobRun[] runs = [.. schedule.LastRuns];
                     run.PrintList(flags, runs, r => GetId(schedule.Work, r.Key), () => RunTable(schedule.Work, runs));
@@ -292,13 +292,13 @@ internal static class JobHistoryCommands
             Parse.Number(text, 1, ClaimLimits.MaxBatch)
         );
 
-    private static Option<string?> PageFlag() => Flag.Text("--page", "Continue an earlier list", "token");
+    private static Option<string?> PageFlag() => Flag.Text("--page", "Token for the next page", "token");
 
     private static Task PrintNextAsync(Cli cli, string token) =>
         token.Length == 0
             ? Task.CompletedTask
             : cli.Error.WriteLineAsync(
-                $"For the next rows, add: --page '{ForeignText.Clean(token).Replace("'", "'\\''", StringComparison.Ordinal)}'"
+                $"For the next page, add: --page '{ForeignText.Clean(token).Replace("'", "'\\''", StringComparison.Ordinal)}'"
             );
 
     private static TextTable RunTable(string work, JobRun[] runs) =>
@@ -331,7 +331,7 @@ internal static class JobHistoryCommands
         );
         fields.AddIfSet("Follows", FormatLink(job.Job.After));
         fields.AddIfSet("Batch", FormatLink(job.Job.Batch));
-        fields.Add("Arguments", details.HasData ? job.Job.Arguments.ToStringUtf8() : "not known");
+        fields.Add("Arguments", details.HasData ? job.Job.Arguments.ToStringUtf8() : "unknown");
         foreach ((string name, string value) in JobHeaders.Parser.ParseFrom(job.Job.Headers).Values)
         {
             fields.Add("Header", $"{name}={value}");

@@ -23,7 +23,7 @@ internal static class WorkCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "work",
-            "Manage the jobs, queues, keyed work, leader-only work and locks of applications",
+            "Manage application jobs, queues, keyed work, leader-only work and locks",
             Cancel(cli),
             Delete(cli),
             JobHistoryCommands.Failures(cli),
@@ -86,7 +86,7 @@ internal static class WorkCommands
             static text => Parse.Number(text, 0, MaxLimit)
         );
         var flags = new ListFlags();
-        return cli.CreateCommand("ps", "List the jobs, keys or locks of one work", [work, state, limit, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ps", "List jobs, keys or locks by work name", [work, state, limit, .. flags.Symbols], async run =>
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
             int rows = (int)(run.Get(limit) ?? DefaultLimit);
@@ -102,7 +102,7 @@ internal static class WorkCommands
             if (shown.Length < claims.Count)
             {
                 await cli.Error.WriteLineAsync(
-                    $"Warning: the list is cut after {Human.Count(rows, "row")}. Use --limit 0 to show all, or select a --state."
+                    $"Warning: only showing the first {Human.Count(rows, "row")}. Use --limit 0 to show all, or filter with --state."
                 );
             }
         });
@@ -139,7 +139,7 @@ internal static class WorkCommands
     {
         Argument<string> work = WorkArgument();
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Show one work, with the history of its schedule", [work, .. format.Symbols], async run =>
+        return cli.CreateCommand("inspect", "Inspect work, including its schedule history", [work, .. format.Symbols], async run =>
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
             if (!format.TryPrint(run, ToMessage(found)))
@@ -151,12 +151,12 @@ internal static class WorkCommands
 
     private static Command Run(Cli cli)
     {
-        Argument<string> id = new("id") { Description = "ID of the schedule" };
-        return cli.CreateCommand("run", "Trigger a schedule, and print the new job's ID", [id], async run =>
+        Argument<string> id = new("id") { Description = "Schedule ID" };
+        return cli.CreateCommand("run", "Trigger a schedule and print the new job's ID", [id], async run =>
         {
             Cli.Require(
                 ClaimIds.IsValidKey(run.Get(id)) && run.Get(id).Length <= ClaimLimits.MaxScheduleIdLength,
-                "the schedule ID is invalid. 'swarmctl work schedules' lists the IDs"
+                "invalid schedule ID. Run 'swarmctl work schedules' to list the IDs"
             );
             run.Output.WriteLine((await run.Client.Schedules.TriggerAsync(run.Get(id), run.Cancellation)).Id);
         });
@@ -180,7 +180,7 @@ internal static class WorkCommands
         Argument<string> work = WorkOrJobArgument();
         Argument<string[]> keys = KeysArgument();
         Option<bool> failed = new("--failed") { Description = "Retry all failed jobs of the kind" };
-        const string Description = "Start failed jobs again, or end a delay or a quarantine";
+        const string Description = "Retry failed jobs, skip a delay or lift a quarantine";
         return cli.CreateCommand("retry", Description, [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))
@@ -203,7 +203,7 @@ internal static class WorkCommands
         Argument<string> work = WorkOrJobArgument();
         Argument<string[]> keys = KeysArgument();
         Option<bool> failed = new("--failed") { Description = "Delete all failed jobs of the kind" };
-        return cli.CreateCommand("delete", "Delete jobs that do not run", [work, keys, failed], async run =>
+        return cli.CreateCommand("delete", "Delete jobs that are not running", [work, keys, failed], async run =>
         {
             if (SelectsFailed(run, keys, failed))
             {
@@ -224,7 +224,7 @@ internal static class WorkCommands
     {
         Argument<string> work = WorkOrJobArgument();
         Argument<string[]> keys = KeysArgument();
-        return cli.CreateCommand("revoke", "Take work or a lock from its host. The code on this host can still run", [work, keys], run =>
+        return cli.CreateCommand("revoke", "Revoke work or a lock from its host. Its code may still be running", [work, keys], run =>
             ForEachKeyAsync(run, work, keys, (id, key) => run.Client.Work.RevokeAsync(id, key, run.Cancellation))
         );
     }
@@ -233,7 +233,7 @@ internal static class WorkCommands
     {
         Argument<string> work = WorkArgument();
         Option<bool> force = new("--force", "-f") { Description = "Also delete its jobs, keys and checkpoints" };
-        return cli.CreateCommand("remove", "Remove work that no host has", [work, force], async run =>
+        return cli.CreateCommand("remove", "Remove work that is not registered on any host", [work, force], async run =>
         {
             WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
 
@@ -242,7 +242,7 @@ internal static class WorkCommands
             {
                 // Query the claims, because the summary's counts exclude retained jobs.
                 IReadOnlyList<Claim> claims = await run.Client.Work.ListClaimsAsync(found.Id, null, 1, cancellationToken: run.Cancellation);
-                Cli.Require(claims.Count == 0, $"{found.Id} is not empty. Use --force to delete what 'swarmctl work ps {found.Id}' shows");
+                Cli.Require(claims.Count == 0, $"{found.Id} is not empty. Use --force to delete what 'swarmctl work ps {found.Id}' lists");
             }
 
             await run.Client.Work.RemoveAsync(found.Id, run.Cancellation);
@@ -258,10 +258,10 @@ internal static class WorkCommands
     )
     {
         Argument<string> work = new("work name") { Description = "Job kind, or the queue name with --queue" };
-        Option<bool> queue = new("--queue") { Description = "Select a queue, with all its job kinds" };
+        Option<bool> queue = new("--queue") { Description = "Treat the name as a queue, including all its job kinds" };
         return cli.CreateCommand(name, description, [work, queue], async run =>
         {
-            Cli.Require(run.Get(work).Length > 0, "the name is empty");
+            Cli.Require(run.Get(work).Length > 0, "the name must not be empty");
             string target = run.Get(queue) ? run.Get(work) : await ResolveKindAsync(run, work);
             await getChange(run.Client.Jobs, run.Get(queue))(target, run.Cancellation);
             run.Output.WriteLine(run.Get(work));
@@ -273,7 +273,7 @@ internal static class WorkCommands
     private static async Task<string> ResolveKindAsync(Invocation run, Argument<string> work)
     {
         WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
-        Cli.Require(found.Kind == WorkKind.Job, $"{ClaimIds.Describe(found.Id)} has no jobs. Select a job kind");
+        Cli.Require(found.Kind == WorkKind.Job, $"{ClaimIds.Describe(found.Id)} has no jobs. Specify a job kind");
         return found.Name;
     }
 
@@ -290,9 +290,9 @@ internal static class WorkCommands
         switch (await change(id, run.Cancellation))
         {
             case JobChangeOutcome.NotFound:
-                throw new SwarmException(SwarmErrorCode.NotFound, $"the job '{id}' does not exist. Check 'swarmctl work ps {work}'");
+                throw new SwarmException(SwarmErrorCode.NotFound, $"job '{id}' does not exist. Check 'swarmctl work ps {work}'");
             case JobChangeOutcome.Unchanged:
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the job '{id}' {unchanged}");
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"job '{id}' {unchanged}");
         }
     }
 
@@ -324,7 +324,7 @@ internal static class WorkCommands
         WorkSummary found = await run.Client.Work.ResolveAsync(run.Get(work), run.Cancellation);
         if (run.Result.GetValue(keys) is null or [])
         {
-            Cli.Require(found.Kind == WorkKind.LeaderOnly, $"the key is missing. 'swarmctl work ps {found.Id}' lists the keys");
+            Cli.Require(found.Kind == WorkKind.LeaderOnly, $"a key is required. Run 'swarmctl work ps {found.Id}' to list the keys");
             await change(found.Id, "");
             run.Output.WriteLine(run.Get(work));
             return;

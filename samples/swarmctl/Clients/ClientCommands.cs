@@ -17,7 +17,7 @@ internal static class ClientCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "client",
-            "Manage programs and people that use the cluster from other machines",
+            "Manage remote access for applications and users",
             Create(cli),
             List(cli),
             Revoke(cli)
@@ -26,15 +26,15 @@ internal static class ClientCommands
     private static Command Create(Cli cli)
     {
         Argument<string> name = new("client name") { Description = "Name of the new client, for example alice" };
-        Option<bool> readOnly = new("--read-only") { Description = "Do not allow the client to change anything" };
+        Option<bool> readOnly = new("--read-only") { Description = "Create a read-only client" };
         Option<bool> enqueueOnly = new("--enqueue-only") { Description = "Only allow the client to enqueue jobs and read their states" };
-        Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity of the client, for example 30d or 12h (default: 90d)");
+        Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity period, for example 30d or 12h (default: 90d)");
         Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path").WithAlias("-o");
         const string Description = "Create a client and write its certificate and key to a file";
         return cli.CreateCommand("create", Description, [name, readOnly, enqueueOnly, expires, output], async run =>
         {
             string path = run.Get(output) ?? run.Get(name) + ClientFile.Extension;
-            Cli.Require(!Path.Exists(path), $"{path} already exists: delete it, or select another file with --output");
+            Cli.Require(!Path.Exists(path), $"{path} already exists: delete it or specify another file with --output");
             Cli.Require(!run.Get(readOnly) || !run.Get(enqueueOnly), "use --read-only or --enqueue-only, not both");
             ClientFile file = run.Get(enqueueOnly)
                 ? await run.Client.Clients.CreateRestrictedAsync(run.Get(name), run.Get(expires), run.Cancellation)
@@ -88,7 +88,7 @@ internal static class ClientCommands
     private static Command Revoke(Cli cli)
     {
         Argument<string> client = new("client name") { Description = "Name or ID of the client" };
-        return cli.CreateCommand("revoke", "Revoke a client: all managers reject its file", [client], async run =>
+        return cli.CreateCommand("revoke", "Revoke a client so that all managers reject its certificate", [client], async run =>
         {
             ClientInfo revoked = await run.Client.Clients.RevokeAsync(run.Get(client), run.Cancellation);
             run.Output.WriteLine(revoked.Name);

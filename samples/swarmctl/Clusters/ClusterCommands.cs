@@ -18,7 +18,7 @@ internal static class ClusterCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "cluster",
-            "Cluster management",
+            "Manage the cluster",
             ClusterCaCommand.Build(cli, Name()),
             Inspect(cli),
             List(cli),
@@ -40,7 +40,7 @@ internal static class ClusterCommands
     {
         Argument<string> name = Name();
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Show the settings and join tokens of a cluster", [name, .. format.Symbols], async run =>
+        return cli.CreateCommand("inspect", "Show a cluster's settings and join tokens", [name, .. format.Symbols], async run =>
         {
             Cluster cluster = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
             if (!format.TryPrint(run, cluster))
@@ -67,7 +67,7 @@ internal static class ClusterCommands
         fields.AddLine("  Certificate Validity Duration: " + GoDuration.Format(expiry));
         if (cluster.RootCa?.RootRotation is not null)
         {
-            fields.AddLine("  Root Certificate: changing (run 'swarmctl cluster ca default' to see the progress)");
+            fields.AddLine("  Root Certificate: rotating (run 'swarmctl cluster ca default' to see the progress)");
         }
 
         if (cluster.RootCa?.JoinTokens is { } tokens)
@@ -128,20 +128,20 @@ internal static class ClusterCommands
     }
 
     private static Command Prefer(Cli cli) =>
-        cli.CreateCommand("prefer", "Let this cluster work if its peers have a second one, and stop the other one", [], async run =>
+        cli.CreateCommand("prefer", "Resolve a split brain by keeping this cluster and stopping the other one", [], async run =>
         {
             Cluster cluster = await run.Client.Clusters.PreferAsync(run.Cancellation);
-            run.Output.WriteLine($"Cluster {cluster.Id} is preferred. Each other cluster of its peers stops its work.");
-            run.Output.WriteLine("If this cluster has stopped, it continues within a minute. 'swarmctl node ls' shows this.");
+            run.Output.WriteLine($"Cluster {cluster.Id} is now preferred. Any other cluster among its peers will stop its work.");
+            run.Output.WriteLine("If this cluster was stopped, it will resume within a minute. Check with 'swarmctl node ls'.");
         });
 
     private static Command Recover(Cli cli) =>
-        cli.CreateCommand("recover", "Let this manager continue alone, after a majority of the managers is lost forever", [], async run =>
+        cli.CreateCommand("recover", "Make this the only manager, to recover from a permanent loss of quorum", [], async run =>
         {
             IReadOnlyList<string> former = await run.Client.Clusters.RecoverAsync(run.Cancellation);
             run.Output.WriteLine("The cluster has a leader again, and this node is its only manager.");
             run.Output.WriteLine($"These nodes are no longer managers: {string.Join(", ", former)}.");
-            run.Output.WriteLine("If one of them still has its state directory, stop it, and start it again with an empty directory.");
+            run.Output.WriteLine("If any of them still has its state directory, stop it and restart it with an empty directory.");
         });
 
     private static Command UnlockKey(Cli cli)
@@ -160,23 +160,23 @@ internal static class ClusterCommands
         Argument<string> name = Name();
         Option<bool?> autolock = new("--autolock")
         {
-            Description = "Lock the managers: each start of a manager then needs the unlock key (--autolock=false to unlock)",
+            Description = "Require the unlock key whenever a manager starts (--autolock=false to disable)",
         };
         Option<TimeSpan?> expiry = Flag.Validity(
             "--certexpiry",
-            "Duration node certificates will be valid for, at least 1h (default 2160h0m0s)"
+            "Validity period for node certificates, at least 1h (default 2160h0m0s)"
         );
-        Option<TimeSpan?> heartbeat = Flag.Duration("--heartbeatperiod", "Time between the heartbeats of a node (default 5s)");
-        Option<string?> driver = Flag.Text("--log-driver", "Default log driver of tasks", "driver");
-        Option<string[]> options = Flag.Pairs("--log-opt", "Options of the default log driver");
+        Option<TimeSpan?> heartbeat = Flag.Duration("--heartbeatperiod", "Node heartbeat period (default 5s)");
+        Option<string?> driver = Flag.Text("--log-driver", "Default log driver for tasks", "driver");
+        Option<string[]> options = Flag.Pairs("--log-opt", "Options for the default log driver");
         Option<string?> rotate = Flag.OneOf(
             "--rotate-join-token",
-            "Create a new join token: worker, manager or all",
+            "Rotate a join token: worker, manager or all",
             "worker",
             "manager",
             "all"
         );
-        Option<bool> rotateKey = new("--rotate-unlock-key") { Description = "Rotate the unlock key of the managers" };
+        Option<bool> rotateKey = new("--rotate-unlock-key") { Description = "Rotate the manager unlock key" };
         Option<long?> history = Flag.Value(
             "--taskhistory",
             "Number of historic task entries to retain per slot or node",
@@ -202,7 +202,7 @@ internal static class ClusterCommands
                 bool isLocked = run.Get(autolock) ?? cluster.Spec.EncryptionConfig?.AutoLockManagers ?? false;
                 Cli.Require(
                     isLocked || !run.Get(rotateKey),
-                    "the managers are not locked, so there is no unlock key to rotate: add --autolock to lock them"
+                    "autolock is disabled, so there is no unlock key to rotate: add --autolock to enable it"
                 );
                 string? token = run.Get(rotate);
                 var rotation = new KeyRotation
@@ -251,12 +251,12 @@ internal static class ClusterCommands
                 JoinTokens tokens = updated.RootCa?.JoinTokens ?? new JoinTokens();
                 if (rotation.WorkerJoinToken)
                 {
-                    run.Output.WriteLine($"Join token of workers: {tokens.Worker}");
+                    run.Output.WriteLine($"Worker join token: {tokens.Worker}");
                 }
 
                 if (rotation.ManagerJoinToken)
                 {
-                    run.Output.WriteLine($"Join token of managers: {tokens.Manager}");
+                    run.Output.WriteLine($"Manager join token: {tokens.Manager}");
                 }
 
                 if (
@@ -265,7 +265,7 @@ internal static class ClusterCommands
                 )
                 {
                     run.Output.WriteLine($"Unlock key: {key}");
-                    run.Output.WriteLine("Store this key outside the cluster. Each start of a manager needs it.");
+                    run.Output.WriteLine("Store this key outside the cluster. You will need it to restart a manager.");
                 }
             }
         );

@@ -17,7 +17,7 @@ internal static class CompletionCommand
     {
         Command Script(string shell, string script)
         {
-            var command = new Command(shell, $"Print the script for {shell}. Its first lines show how to install it");
+            var command = new Command(shell, $"Print the {shell} completion script, which starts with installation instructions");
             command.SetAction(_ =>
             {
                 // Shells require LF line endings, even on Windows.
@@ -29,7 +29,7 @@ internal static class CompletionCommand
 
         return Cli.CreateGroup(
             "completion",
-            "Complete commands, flags and names of objects in a shell",
+            "Generate shell completion scripts",
             Script("bash", ShellScripts.Bash),
             Script("fish", ShellScripts.Fish),
             Script("zsh", ShellScripts.Zsh)

@@ -13,7 +13,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class CustomResourceCommands
 {
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("resource", "Show and remove custom resources", Inspect(cli), List(cli), Remove(cli));
+        Cli.CreateGroup("resource", "Manage custom resources", Inspect(cli), List(cli), Remove(cli));
 
     private static Command Inspect(Cli cli)
     {

@@ -13,12 +13,12 @@ internal static class DashboardCommands
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The CLI context.</param>
     /// <returns>The command group.</returns>
-    public static Command Build(Cli cli) => Cli.CreateGroup("dashboard", "Use the page that shows the cluster", Login(cli));
+    public static Command Build(Cli cli) => Cli.CreateGroup("dashboard", "Access the web dashboard", Login(cli));
 
     private static Command Login(Cli cli)
     {
-        Option<bool> readOnly = new("--read-only") { Description = "Do not allow changes and shells" };
-        return cli.CreateCommand("login", "Print a link that opens the dashboard of this manager. It works once", [readOnly], async run =>
+        Option<bool> readOnly = new("--read-only") { Description = "Disallow changes and shell access" };
+        return cli.CreateCommand("login", "Print a one-time sign-in link for this manager's dashboard", [readOnly], async run =>
         {
             CreateDashboardLinkResponse link;
             try
@@ -32,8 +32,8 @@ internal static class DashboardCommands
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    "this manager has no dashboard. Add --dashboard to the options of its swarmd (in the Debian package: /etc/swarmd/options) and restart "
-                        + "it, or use another manager",
+                    "the dashboard is not enabled on this manager. Add --dashboard to its swarmd options (/etc/swarmd/options in the "
+                        + "Debian package) and restart it, or use another manager",
                     e
                 );
             }
@@ -46,7 +46,7 @@ internal static class DashboardCommands
             run.Output.WriteLine(link.Address);
             if (run.Cli.IsLive && link.ExpiresAt.ToTime() is { } end)
             {
-                run.Cli.Error.WriteLine($"The link works once, for the next {Human.FormatDuration(end - run.Now).ToLowerInvariant()}.");
+                run.Cli.Error.WriteLine($"This one-time link expires in {Human.FormatDuration(end - run.Now).ToLowerInvariant()}.");
             }
         });
     }

@@ -64,7 +64,7 @@ internal static class EventsCommand
     {
         var filter = new FilterFlag("type=task, event=failed, service=web, node=node-1 or name=web.1", _filters.Keys, _values);
         var format = new FormatFlag();
-        return cli.CreateCommand("events", "Print the events of the cluster as they happen", [filter.Option, format.Option], async run =>
+        return cli.CreateCommand("events", "Stream cluster events in real time", [filter.Option, format.Option], async run =>
         {
             await foreach (ClusterEvent found in run.Client.Events.WatchAsync(cancellationToken: run.Cancellation))
             {

@@ -15,13 +15,13 @@ internal static class ExecArguments
     public static Argument<string[]> Create() =>
         new(Name)
         {
-            Description = "Program to start in the task, and its arguments. They follow the task and all flags",
+            Description = "Command to run in the task, with its arguments. Must follow the task and all flags",
             Arity = ArgumentArity.OneOrMore,
         };
 
     /// <summary>Creates the argument for a command that overrides an image's default.</summary>
     public static Argument<string[]> CreateOptional() =>
-        new(Name) { Description = "Command and arguments. They follow the image and all flags", Arity = ArgumentArity.ZeroOrMore };
+        new(Name) { Description = "Command and arguments. Must follow the image and all flags", Arity = ArgumentArity.ZeroOrMore };
 
     /// <summary>Inserts <c>--</c> so that the remote command's arguments aren't parsed as swarmctl flags.</summary>
     /// <param name="words">The command-line arguments.</param>

@@ -21,20 +21,20 @@ internal static class ExecCommand
     {
         Argument<string> id = new(ObjectNames.RunningTask + " ID")
         {
-            Description = "ID of the task (4 characters are enough), its name such as web.2, or a service for its first running task",
+            Description = "Task ID (at least 4 characters), task name such as web.2, or a service to use its first running task",
         };
         Argument<string[]> program = ExecArguments.Create();
-        Option<bool> interactive = new("--interactive", "-i") { Description = "Pass on the standard input" };
-        Option<bool> tty = new("--tty", "-t") { Description = "Give the program a terminal" };
-        Option<string[]> env = Flag.Texts("--env", "Environment variable of the program", "NAME=VALUE").WithAlias("-e");
-        Option<string?> directory = Flag.Text("--workdir", "Working directory of the program", "path").WithAlias("-w");
-        Option<string?> user = Flag.Text("--user", "User of the program: a name or uid, with an optional :group", "user").WithAlias("-u");
-        const string Description = "Run a program in a running task, on any node. Example: swarmctl task exec -it ID sh";
+        Option<bool> interactive = new("--interactive", "-i") { Description = "Keep standard input open" };
+        Option<bool> tty = new("--tty", "-t") { Description = "Allocate a pseudo-TTY" };
+        Option<string[]> env = Flag.Texts("--env", "Set environment variables", "NAME=VALUE").WithAlias("-e");
+        Option<string?> directory = Flag.Text("--workdir", "Working directory for the command", "path").WithAlias("-w");
+        Option<string?> user = Flag.Text("--user", "User name or UID, with an optional :group", "user").WithAlias("-u");
+        const string Description = "Execute a command in a running task on any node. Example: swarmctl task exec -it ID sh";
         return cli.CreateCommandWithExitCode("exec", Description, [id, program, interactive, tty, env, directory, user], async run =>
         {
             StandardStreams streams = cli.OpenStreams();
             bool hasTerminal = run.Get(tty);
-            Cli.Require(!hasTerminal || streams.HasTerminal, "the standard input is not a terminal. Leave out --tty (-t)");
+            Cli.Require(!hasTerminal || streams.HasTerminal, "standard input is not a terminal. Omit --tty (-t)");
             ClusterTask task = await FindTaskAsync(run, run.Get(id));
             var options = new ExecOptions
             {
@@ -69,7 +69,7 @@ internal static class ExecCommand
             .FirstOrDefault()
             ?? throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{reference} has no running task. \"swarmctl service why {parts[0]}\" shows the state of the service"
+                $"{reference} has no running task. Run \"swarmctl service why {parts[0]}\" to find out why"
             );
     }
 

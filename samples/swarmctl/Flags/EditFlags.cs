@@ -19,7 +19,7 @@ internal sealed class EditFlags(
     string keyName = "name"
 )
 {
-    private readonly Option<string[]> _add = create(name + "-add", $"Add or change {values}");
+    private readonly Option<string[]> _add = create(name + "-add", $"Add or update {values}");
 
     /// <summary>Gets the flag that replaces all values.</summary>
     public Option<string[]> Replace { get; } = create(name, $"Set all {values}");

@@ -29,7 +29,7 @@ internal sealed class FilterFlag
     /// <param name="values">The allowed values for keys that have a fixed set, or null (the default) to accept any value.</param>
     public FilterFlag(string examples, IReadOnlyCollection<string> keys, IReadOnlyDictionary<string, string[]>? values = null)
     {
-        Option = Flag.Many<(string Key, string Value)>("--filter", "Show only matching objects: " + examples, "KEY=VALUE", text =>
+        Option = Flag.Many<(string Key, string Value)>("--filter", "Filter the output, for example: " + examples, "KEY=VALUE", text =>
         {
             int separator = text.IndexOf('=', StringComparison.Ordinal);
             string key = separator < 0 ? text : text[..separator];
@@ -66,7 +66,7 @@ internal sealed class FilterFlag
     {
         const string Examples = "label=KEY=VALUE, label!=KEY or until=24h";
         var flag = new FilterFlag(Examples, [Label, NoLabel, Until]);
-        flag.Option.Description = "Remove only matching objects: " + Examples;
+        flag.Option.Description = "Only remove matching objects, for example: " + Examples;
         flag.Option.Aliases.Remove("-f");
         return flag;
     }

@@ -50,7 +50,7 @@ internal static class FlagRules
     );
 
     /// <summary>A file's UID or GID is not numeric. Format arguments: the field name and value.</summary>
-    public static readonly SpecRule FileOwner = new("text-file-owner", InvalidArgument, "{0}={1} is not a numeric id, such as {0}=1000");
+    public static readonly SpecRule FileOwner = new("text-file-owner", InvalidArgument, "{0}={1} is not a numeric ID, such as {0}=1000");
 
     /// <summary>A ulimit has an invalid format.</summary>
     public static readonly SpecRule Ulimit = new(

@@ -9,12 +9,12 @@ namespace Swarm.Samples.Swarmctl;
 internal static class ObjectArguments
 {
     public static Argument<string> Id(string kind, string suffix = "ID", string help = "") =>
-        new($"{kind} {suffix}") { Description = $"ID or name of the {kind}. The first 4 characters of the ID are enough{help}" };
+        new($"{kind} {suffix}") { Description = $"ID or name of the {kind}. The ID can be shortened to 4 characters{help}" };
 
     public static Argument<string[]> Ids(string kind, string suffix = "ID", string help = "") =>
         new($"{kind} {suffix}")
         {
-            Description = $"IDs or names of {kind}s. The first 4 characters of an ID are enough{help}",
+            Description = $"IDs or names of {kind}s. IDs can be shortened to 4 characters{help}",
             Arity = ArgumentArity.OneOrMore,
         };
 }

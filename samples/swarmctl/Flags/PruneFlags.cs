@@ -10,7 +10,7 @@ internal sealed class PruneFlags
 {
     private readonly FilterFlag _filter = FilterFlag.ForPrune();
 
-    private readonly Option<bool> _force = new("--force", "-f") { Description = "Do not ask before the removal" };
+    private readonly Option<bool> _force = new("--force", "-f") { Description = "Do not prompt for confirmation" };
 
     /// <summary>Gets just the <c>--force</c> flag, for commands that don't support filters.</summary>
     public Symbol Force => _force;
@@ -64,7 +64,7 @@ internal sealed class PruneFlags
             return true;
         }
 
-        await writer.WriteLineAsync("Nothing was removed. To remove without this question, add --force.");
+        await writer.WriteLineAsync("Nothing was removed. Use --force to skip the confirmation prompt.");
         return false;
     }
 

@@ -13,17 +13,17 @@ internal sealed class AcmeFlags
 
     private readonly Option<string?> _url = Flag.Text(
         "--acme-url",
-        "Directory of the authority for host names (default: Let's Encrypt)",
+        "ACME directory URL for gateway certificates (default: Let's Encrypt)",
         "url"
     );
     private readonly Option<string?> _contact = Flag.Text(
         "--acme-contact",
-        "E-mail address that the authority for host names gets",
+        "Contact email address for the ACME account",
         "address"
     );
     private readonly Option<string?> _root = Flag.Text(
         "--acme-root",
-        "File with the root certificate for connections to this authority",
+        "Path to the root certificate to trust when connecting to the ACME server",
         "path"
     );
 
@@ -35,7 +35,7 @@ internal sealed class AcmeFlags
     /// <param name="spec">The cluster spec.</param>
     public static void AddFields(FieldList fields, ClusterSpec spec)
     {
-        (string Label, string Heading)[] rows = [(UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names")];
+        (string Label, string Heading)[] rows = [(UrlLabel, "ACME directory"), (ContactLabel, "ACME contact")];
         foreach ((string label, string heading) in rows)
         {
             if (spec.Annotations?.Labels.GetValueOrDefault(label) is { } value)

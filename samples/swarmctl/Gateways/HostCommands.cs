@@ -20,7 +20,7 @@ internal static class HostCommands
     /// <param name="cli">The CLI context.</param>
     /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("host", "Show the host names that gateways serve, and renew their certificates", List(cli), Renew(cli));
+        Cli.CreateGroup("host", "Manage gateway host names and their certificates", List(cli), Renew(cli));
 
     private static Command Renew(Cli cli)
     {
@@ -33,7 +33,7 @@ internal static class HostCommands
                     new RenewHostRequest { Host = run.Get(name) },
                     cancellationToken: run.Cancellation
                 );
-                run.Output.WriteLine($"The leader requests a new certificate for {host.Host}. 'swarmctl host ls' shows the result.");
+                run.Output.WriteLine($"The leader is requesting a new certificate for {host.Host}. Check with 'swarmctl host ls'.");
             }
             catch (RpcException e)
             {

@@ -15,25 +15,25 @@ internal static class ImageCommands
     /// <param name="cli">The CLI context.</param>
     /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Pull(cli), Remove(cli));
+        Cli.CreateGroup("image", "Manage images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Pull(cli), Remove(cli));
 
-    private static Option<string[]> Nodes() => Flag.List("--node", "Only these nodes (default: all nodes that run containers)", "node");
+    private static Option<string[]> Nodes() => Flag.List("--node", "Limit to these nodes (default: all nodes that run containers)", "node");
 
     private static Command Load(Cli cli)
     {
         Argument<string[]> files = new("file")
         {
-            Description = "Archives of 'docker save' (default: standard input)",
+            Description = "Archives created by 'docker save' (default: standard input)",
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<string[]> only = Nodes();
-        return cli.CreateCommand("load", "Copy images from archives to nodes", [files, only], async run =>
+        return cli.CreateCommand("load", "Load images from archives onto nodes", [files, only], async run =>
         {
             string[] paths = run.Result.GetValue(files) is { Length: > 0 } named ? named : [StandardInput];
             StandardStreams? streams = paths.Contains(StandardInput) ? run.Cli.OpenStreams() : null;
             Cli.Require(
                 streams is not { HasTerminal: true },
-                "name the file of an archive, or use: docker save IMAGE | swarmctl image load"
+                "specify an archive file, or use: docker save IMAGE | swarmctl image load"
             );
             foreach (string path in paths.Where(static p => p != StandardInput))
             {
@@ -65,12 +65,12 @@ internal static class ImageCommands
     {
         Argument<string?> name = new("image name")
         {
-            Description = "Only images with this name. Without a tag: with each tag",
+            Description = "Only show images with this name. Omit the tag to match all tags",
             Arity = ArgumentArity.ZeroOrOne,
         };
         Option<string[]> only = Nodes();
         var flags = new ListFlags();
-        return cli.CreateCommand("ls", "List the images of nodes", [name, only, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ls", "List images on nodes", [name, only, .. flags.Symbols], async run =>
         {
             NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
             IReadOnlyList<NodeImagesResult> found = await nodes.ReadAsync(
@@ -88,10 +88,10 @@ internal static class ImageCommands
 
     private static Command Prune(Cli cli)
     {
-        Option<bool> all = new("--all", "-a") { Description = "Also remove images of which no service uses any version" };
+        Option<bool> all = new("--all", "-a") { Description = "Also remove images that no service uses in any version" };
         Option<string[]> only = Nodes();
         var flags = new PruneFlags();
-        const string Description = "Remove the old versions of images that no service and no revision in its history uses";
+        const string Description = "Remove old image versions that no current or previous service revision uses";
         return cli.CreateCommand("prune", Description, [all, only, flags.Force], async run =>
         {
             NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
@@ -101,7 +101,7 @@ internal static class ImageCommands
             string[] names = [.. unused.SelectMany(static n => n.Images).Select(GetName).Distinct().Order(StringComparer.Ordinal)];
             if (names.Length == 0)
             {
-                await run.Cli.Error.WriteLineAsync("Nothing was removed, because no such image is unused.");
+                await run.Cli.Error.WriteLineAsync("No unused images to remove.");
             }
             else if (await flags.ConfirmAsync(run, $"This will remove these images from the nodes: {string.Join(", ", names)}."))
             {
@@ -126,7 +126,7 @@ internal static class ImageCommands
             {
                 if (result.Error.Length > 0)
                 {
-                    await run.Cli.Error.WriteLineAsync($"{nodes.GetName(nodeId)} keeps {GetName(image)}: {result.Error}");
+                    await run.Cli.Error.WriteLineAsync($"{nodes.GetName(nodeId)} did not remove {GetName(image)}: {result.Error}");
                     return;
                 }
             }
@@ -137,7 +137,7 @@ internal static class ImageCommands
 
     private static Command Pull(Cli cli)
     {
-        Argument<string[]> names = new("image name") { Description = "Names of images", Arity = ArgumentArity.OneOrMore };
+        Argument<string[]> names = new("image name") { Description = "Image names", Arity = ArgumentArity.OneOrMore };
         Option<string[]> only = Nodes();
         Option<bool> withAuth = new("--with-registry-auth") { Description = "Send your 'docker login' credentials to the nodes" };
         return cli.CreateCommand("pull", "Pull images on nodes ahead of time", [names, only, withAuth], async run =>
@@ -161,11 +161,11 @@ internal static class ImageCommands
 
     private static Command Remove(Cli cli)
     {
-        Argument<string[]> names = new("image name") { Description = "Names or IDs of images", Arity = ArgumentArity.OneOrMore };
+        Argument<string[]> names = new("image name") { Description = "Image names or IDs", Arity = ArgumentArity.OneOrMore };
         Option<string[]> only = Nodes();
         Option<bool> force = new("--force", "-f")
         {
-            Description = "Also remove images that have other names, or that stopped containers use",
+            Description = "Also remove images that have other names or are used by stopped containers",
         };
         return cli.CreateCommand("remove", "Remove images from nodes", [names, only, force], async run =>
         {

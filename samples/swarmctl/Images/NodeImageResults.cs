@@ -68,7 +68,7 @@ internal sealed class NodeImageResults
             await _run.Cli.Error.WriteLineAsync($"{name}: {result.Error}");
         }
 
-        return !isEmpty ? succeeded : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "no node of the cluster runs containers");
+        return !isEmpty ? succeeded : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "no node in the cluster runs containers");
     }
 
     /// <summary>Fails the command if any node reported an error.</summary>
@@ -80,7 +80,7 @@ internal sealed class NodeImageResults
             string nodes = string.Join(',', _failed);
             throw new SwarmException(
                 SwarmErrorCode.Aborted,
-                $"{Human.Count(_failed.Count, "node")} failed, see above. Solve the problem, then repeat the command with --node {nodes}"
+                $"{Human.Count(_failed.Count, "node")} failed, see above. Fix the problem, then rerun the command with --node {nodes}"
             );
         }
     }

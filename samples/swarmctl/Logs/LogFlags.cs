@@ -14,7 +14,7 @@ internal sealed class LogFlags
 
     private readonly Option<long?> _tail = Flag.Value(
             "--tail",
-            "Print only the last lines of each task (default: all)",
+            "Number of lines to show from the end of each task's log (default: all)",
             "lines",
             static t => t == "all" ? -1 : Parse.Number(t, 0, long.MaxValue - 1)
         )
@@ -22,21 +22,21 @@ internal sealed class LogFlags
 
     private readonly Option<LogStart?> _since = Flag.Parsed(
         "--since",
-        "Print only lines after this time: a duration such as 10m, or a time such as 2026-01-31T12:00:00Z",
+        "Show logs since a timestamp (such as 2026-01-31T12:00:00Z) or relative time (such as 10m)",
         "time",
         LogStart.Parse
     );
 
-    private readonly Option<bool> _timestamps = new("--timestamps", "-t") { Description = "Print the time of each line" };
+    private readonly Option<bool> _timestamps = new("--timestamps", "-t") { Description = "Show timestamps" };
 
     private readonly Option<bool> _details = new("--details")
     {
-        Description = "Print the labels and variables that the log driver adds to each line (--log-opt labels=… or env=…)",
+        Description = "Show the labels and variables that the log driver adds to each line (--log-opt labels=… or env=…)",
     };
 
-    private readonly Option<bool> _raw = new("--raw") { Description = "Print only the text of the lines" };
+    private readonly Option<bool> _raw = new("--raw") { Description = "Show only the message text" };
 
-    private readonly Option<bool> _noTaskIds = new("--no-task-ids") { Description = "Do not print the IDs of the tasks" };
+    private readonly Option<bool> _noTaskIds = new("--no-task-ids") { Description = "Do not include task IDs in the output" };
 
     // Accepted for Docker compatibility. IDs are never truncated.
     private readonly Option<bool> _noTrunc = new("--no-trunc") { Hidden = true };

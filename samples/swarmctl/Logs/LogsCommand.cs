@@ -19,8 +19,8 @@ internal static class LogsCommand
         Create(
             cli,
             "service ID",
-            "IDs or names of services, or IDs of tasks",
-            "Print the output of services",
+            "Service IDs or names, or task IDs",
+            "Fetch the logs of services",
             async (run, reference, selector) =>
             {
                 try
@@ -40,8 +40,8 @@ internal static class LogsCommand
         Create(
             cli,
             "task ID",
-            "IDs of tasks. The first 4 characters of an ID are enough",
-            "Print the output of tasks",
+            "Task IDs, which can be shortened to 4 characters",
+            "Fetch the logs of tasks",
             async (run, reference, selector) => selector.TaskIds.Add((await run.Client.Tasks.ResolveAsync(reference, run.Cancellation)).Id)
         );
 
@@ -51,8 +51,8 @@ internal static class LogsCommand
         Create(
             cli,
             "node ID",
-            "IDs or names of nodes" + NodeReference.SelfHelp,
-            "Print the output of all tasks on nodes",
+            "Node IDs or names" + NodeReference.SelfHelp,
+            "Fetch the logs of all tasks on the specified nodes",
             async (run, reference, selector) => selector.NodeIds.Add((await NodeReference.ResolveAsync(run, reference)).Id)
         );
 

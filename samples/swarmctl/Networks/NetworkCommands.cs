@@ -26,7 +26,7 @@ internal static class NetworkCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "network",
-            "Network management",
+            "Manage networks",
             ForContainers(
                 cli,
                 "connect",
@@ -47,8 +47,8 @@ internal static class NetworkCommands
     private static Command ForContainers(Cli cli, string name, string serviceFlag, Option[] flags)
     {
         string advice =
-            $"swarmctl cannot {name} containers. On the node of the container, run 'docker network {name} NETWORK CONTAINER'. "
-            + $"For a service, use 'swarmctl service update {serviceFlag} NETWORK SERVICE'";
+            $"swarmctl cannot {name} containers. On the container's node, run 'docker network {name} NETWORK CONTAINER'. For a service, "
+            + $"use 'swarmctl service update {serviceFlag} NETWORK SERVICE'";
         Argument<string[]> words = new("network and container") { Arity = ArgumentArity.ZeroOrMore };
         Command command = cli.CreateCommand(name, advice, [words, .. flags], _ =>
             throw new SwarmException(SwarmErrorCode.Unimplemented, advice)
@@ -119,9 +119,9 @@ internal static class NetworkCommands
     private static Command Prune(Cli cli)
     {
         var flags = new PruneFlags();
-        return cli.CreateCommand("prune", "Remove all networks that no service and no container uses", flags.Symbols, async run =>
+        return cli.CreateCommand("prune", "Remove all unused networks", flags.Symbols, async run =>
         {
-            if (!await flags.ConfirmAsync(run, "This will remove all networks of the cluster that no service and no container uses."))
+            if (!await flags.ConfirmAsync(run, "This will remove all cluster networks not used by at least one service or container."))
             {
                 return;
             }

@@ -12,7 +12,7 @@ internal sealed class NetworkCreateFlags
 {
     private readonly Argument<string?> _argument = new("name") { Description = "Name of the new network", Arity = ArgumentArity.ZeroOrOne };
 
-    private readonly Option<string?> _name = Flag.Text("--name", "Network name, if it is not the argument", "name");
+    private readonly Option<string?> _name = Flag.Text("--name", "Network name, as an alternative to the argument", "name");
 
     private readonly Option<string?> _driver = Flag.Text("--driver", "Network driver (default overlay)", "driver");
 
@@ -22,7 +22,7 @@ internal sealed class NetworkCreateFlags
 
     private readonly Option<string[]> _addressOptions = Flag.Pairs(
         "--ipam-opt",
-        "Options for the IP address management driver. The driver 'default' ignores them"
+        "Options for the IP address management driver (ignored by the 'default' driver)"
     );
 
     private readonly Option<IPNetwork[]> _subnets = Ranges(
@@ -30,55 +30,55 @@ internal sealed class NetworkCreateFlags
         "Subnets, such as 10.5.0.0/24 (default: selected by the cluster). An IPv6 subnet implies --ipv6"
     );
 
-    private readonly Option<IPNetwork[]> _ranges = Ranges("--ip-range", "Ranges of addresses for tasks, at most one for each subnet");
+    private readonly Option<IPNetwork[]> _ranges = Ranges("--ip-range", "Address ranges for tasks, at most one per subnet");
 
     private readonly Option<IPAddress[]> _gateways = Flag.Many(
         "--gateway",
-        "Gateways, at most one for each subnet",
+        "Gateway addresses, at most one per subnet",
         "address",
         static text => text.Split(',').Select(SpecText.ParseAddress)
     );
 
     private readonly Option<KeyValuePair<string, string>[]> _reserved = Flag.Many(
         "--aux-address",
-        "Addresses that tasks must not get: NAME=ADDRESS",
+        "Reserved addresses that are never assigned to tasks: NAME=ADDRESS",
         "address",
         static text => text.Split(',').Select(ParseReserved)
     );
 
     private readonly Option<bool> _ipv4 = new("--ipv4")
     {
-        Description = "Use IPv4 addresses. With --ipv4=false, tasks get only IPv6 addresses",
+        Description = "Enable IPv4. With --ipv4=false, tasks get only IPv6 addresses",
         DefaultValueFactory = static _ => true,
     };
 
-    private readonly Option<bool> _ipv6 = new("--ipv6") { Description = "Also use IPv6 addresses" };
+    private readonly Option<bool> _ipv6 = new("--ipv6") { Description = "Enable IPv6" };
 
-    private readonly Option<bool> _internal = new("--internal") { Description = "Let the tasks reach only each other, not the outside" };
+    private readonly Option<bool> _internal = new("--internal") { Description = "Restrict external access to the network" };
 
     private readonly Option<bool> _attachable = new("--attachable")
     {
-        Description = "Let users attach containers, such as docker run --network",
+        Description = "Enable manual container attachment, as with docker run --network",
     };
 
     private readonly Option<bool> _ingress = new("--ingress")
     {
-        Description = "Create the network for published ports again, after its removal",
+        Description = "Recreate the routing mesh network after it has been removed",
     };
 
     // Accepted for Docker compatibility. Networks are always swarm-scoped.
-    private readonly Option<string?> _scope = Flag.OneOf("--scope", "Where the network is valid: swarm", "swarm");
+    private readonly Option<string?> _scope = Flag.OneOf("--scope", "Network scope: swarm", "swarm");
 
     // This Docker flag applies to a single engine. It is recognized only to give a helpful error.
     private readonly Option<bool> _configOnly = new("--config-only") { Hidden = true };
 
     private readonly Option<string?> _configFrom = Flag.Text(
         "--config-from",
-        "Settings that each node has, from 'docker network create --config-only'. Only for bridge, ipvlan and macvlan",
+        "Per-node configuration created with 'docker network create --config-only' (bridge, ipvlan and macvlan only)",
         "network"
     );
 
-    private readonly Option<string[]> _labels = Flag.Pairs("--label", "Labels of the network");
+    private readonly Option<string[]> _labels = Flag.Pairs("--label", "Network labels");
 
     /// <summary>Creates the flags.</summary>
     public NetworkCreateFlags()
@@ -122,13 +122,14 @@ internal sealed class NetworkCreateFlags
     {
         Cli.Require(
             !result.GetValue(_configOnly),
-            "--config-only is for the settings of one Docker Engine: run 'docker network create --config-only' on each node. Then use --config-from here"
+            "--config-only applies to a single Docker Engine: run 'docker network create --config-only' on each node, then use "
+                + "--config-from here"
         );
         string? argument = result.GetValue(_argument);
         string? name = result.GetValue(_name);
         Cli.Require(argument is null || name is null, "use the argument or --name for the name, not both");
         name = argument ?? name;
-        Cli.Require(name is { Length: > 0 }, "the name is missing: add it as an argument, or with --name");
+        Cli.Require(name is { Length: > 0 }, "a name is required: pass it as an argument or with --name");
         var spec = new NetworkSpec
         {
             Annotations = new Annotations { Name = name },
@@ -170,7 +171,7 @@ internal sealed class NetworkCreateFlags
 
     private static IPAMConfig Find(IEnumerable<(IPNetwork Range, IPAMConfig Config)> subnets, IPAddress address, string flag) =>
         subnets.FirstOrDefault(s => s.Range.Contains(address)).Config
-        ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"no --subnet contains {address}: each {flag} needs a --subnet");
+        ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"no --subnet contains {address}: each {flag} requires a --subnet");
 
     private void SetAddresses(NetworkSpec spec, ParseResult result)
     {
@@ -215,7 +216,7 @@ internal sealed class NetworkCreateFlags
         const string AnySubnet = "::/64";
         Cli.Require(
             !spec.Attachable,
-            "users can attach containers only to networks with IPv4 addresses: remove --attachable or --ipv4=false"
+            "attachable networks require IPv4: remove --attachable or --ipv4=false"
         );
         spec.Ipam ??= new IPAMOptions();
         if (spec.Ipam.Configs.Count == 0)
@@ -224,7 +225,7 @@ internal sealed class NetworkCreateFlags
         }
 
         IPAMConfig? other = spec.Ipam.Configs.FirstOrDefault(static c => c.Family != IPAMConfig.Types.AddressFamily.Ipv6);
-        Cli.Require(other is null, $"--ipv4=false excludes the IPv4 subnet {other?.Subnet}: remove one of them");
+        Cli.Require(other is null, $"--ipv4=false conflicts with the IPv4 subnet {other?.Subnet}: remove one of them");
         spec.Ipv6Enabled = false;
     }
 

@@ -12,15 +12,15 @@ internal static class NetworkDoctorCommand
     /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
-        Option<string[]> networks = Flag.List("--network", "Check only these networks (default: all that running tasks use)", "name");
-        Option<bool> repair = new("--repair") { Description = "Replace tasks that have lost their connection to their networks" };
+        Option<string[]> networks = Flag.List("--network", "Networks to check (default: all networks used by running tasks)", "name");
+        Option<bool> repair = new("--repair") { Description = "Replace tasks that have lost network connectivity" };
         Option<TimeSpan?> timeout = Flag.Duration("--timeout", "Maximum time to wait for the nodes (default 2m0s)");
-        const string Description = "Check all names, published ports and paths between nodes, and show who can solve each problem";
+        const string Description = "Check DNS names, published ports and node-to-node connectivity, and show who can fix each problem";
         return cli.CreateCommand("doctor", Description, [networks, repair, timeout], async run =>
         {
             var options = new NetworkDoctorOptions();
             options.Timeout = run.Get(timeout) ?? options.Timeout;
-            Cli.Require(options.Timeout > TimeSpan.Zero, "--timeout must be more than 0s");
+            Cli.Require(options.Timeout > TimeSpan.Zero, "--timeout must be greater than 0s");
             foreach (string network in run.Get(networks) ?? [])
             {
                 options.Networks.Add(network);
@@ -40,7 +40,7 @@ internal static class NetworkDoctorCommand
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the networks have {Human.Count(report.Problems.Count, "problem")}, see above"
+                    $"found {Human.Count(report.Problems.Count, "problem")}, see above"
                 );
             }
         });

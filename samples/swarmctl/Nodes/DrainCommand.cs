@@ -15,11 +15,11 @@ internal static class DrainCommand
         Argument<string[]> nodes = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<TimeSpan?> deadline = Flag.Duration(
             "--deadline",
-            "Time after which the remaining tasks stop, also without a replacement (default 1h; 0s stops all tasks now)"
+            "Time before remaining tasks are stopped even without a replacement (default 1h; 0s stops all tasks now)"
         );
         Option<bool> onlyPlan = new("--dry-run") { Description = "Only print what would move and what would stop" };
-        Option<bool> detach = new("--detach", "-d") { Description = "Do not wait until the tasks have left" };
-        const string Description = "Move the tasks of nodes to other nodes, and wait until no task runs there";
+        Option<bool> detach = new("--detach", "-d") { Description = "Exit immediately instead of waiting for the tasks to move" };
+        const string Description = "Move all tasks off the specified nodes and wait until none are left";
         return cli.CreateCommand("drain", Description, [nodes, deadline, onlyPlan, detach], async run =>
         {
             var found = new List<Node>();

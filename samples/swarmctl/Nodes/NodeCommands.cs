@@ -36,14 +36,14 @@ internal static class NodeCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "node",
-            "Node management",
-            Change(cli, "activate", "Activate nodes, so that they can receive tasks", static s => s.Availability = Availability.Active),
+            "Manage nodes",
+            Change(cli, "activate", "Activate nodes so that they can receive tasks", static s => s.Availability = Availability.Active),
             Change(cli, "demote", "Demote nodes from managers to workers", static s => s.DesiredRole = NodeRole.Worker),
             DrainCommand.Build(cli),
             Inspect(cli),
             List(cli),
             LogsCommand.ForNodes(cli),
-            Change(cli, "pause", "Pause nodes: they keep their tasks and receive no new ones", static s =>
+            Change(cli, "pause", "Pause nodes so that they keep their tasks but receive no new ones", static s =>
                 s.Availability = Availability.Pause
             ),
             Change(cli, "promote", "Promote nodes to managers", static s => s.DesiredRole = NodeRole.Manager),
@@ -163,7 +163,7 @@ internal static class NodeCommands
         Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<bool> force = new("--force", "-f")
         {
-            Description = "Force removal of a node that is not down. Its tasks continue on that machine until you stop swarmd there",
+            Description = "Force removal of a node that is not down. Its tasks keep running until you stop swarmd on that machine",
         };
         return cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
             {
@@ -173,8 +173,8 @@ internal static class NodeCommands
                 await run.WarnAsync(
                     from volume in await run.Client.Volumes.ListLocalAsync(run.Cancellation)
                     where volume.NodeId == node.Id
-                    select $"the data of {string.Join(", ", volume.Slots)} is still on {volume.Node}, in the volume {volume.Name}. "
-                        + "A task that stays with it waits until this machine joins again, or until you run 'swarmctl service forget-data'"
+                    select $"the data of {string.Join(", ", volume.Slots)} is still in volume {volume.Name} on {volume.Node}. Tasks pinned "
+                        + "to it will wait until that machine rejoins or you run 'swarmctl service forget-data'"
                 );
             }));
     }

@@ -10,7 +10,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class NodeReference
 {
     /// <summary>The help text appended to every node argument.</summary>
-    public const string SelfHelp = ". 'self' is the node of the manager that swarmctl uses";
+    public const string SelfHelp = ". Use 'self' for the manager that swarmctl is connected to";
 
     // Matches Docker's keyword.
     private const string Self = "self";
@@ -28,7 +28,7 @@ internal static class NodeReference
 
     private static async Task<string> GetManagerIdAsync(Invocation run)
     {
-        const string Unknown = "this manager does not report its node, so 'self' is unknown. Use a name of 'swarmctl node ls'";
+        const string Unknown = "cannot resolve 'self' because this manager does not report its node. Use a name from 'swarmctl node ls'";
         try
         {
             Api.Ext.CapabilitiesResponse manager = await new Api.Ext.Peer.PeerClient(run.Client.Invoker).CapabilitiesAsync(

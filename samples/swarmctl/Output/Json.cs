@@ -41,7 +41,7 @@ internal static class Json
         catch (InvalidOperationException e)
         {
             // The message has an executor-specific payload whose type isn't registered.
-            throw new SwarmException(SwarmErrorCode.Unimplemented, "cannot write this object as JSON: " + e.Message, e);
+            throw new SwarmException(SwarmErrorCode.Unimplemented, "cannot format this object as JSON: " + e.Message, e);
         }
     }
 }

@@ -16,21 +16,21 @@ internal static class RebalanceCommand
     {
         Argument<string[]> ids = new("service ID")
         {
-            Description = "IDs or names of the services whose tasks may move (default: all services)",
+            Description = "IDs or names of the services to rebalance (default: all services)",
             Arity = ArgumentArity.ZeroOrMore,
         };
         Option<bool> apply = new("--apply") { Description = "Move the tasks. Without this flag, the command only shows the plan" };
-        Option<ulong?> parallel = Flag.Number("--parallel", "Maximum number of tasks that move at the same time (default 1)");
-        Option<ulong?> moves = Flag.Number("--max-moves", "Maximum number of tasks that move (default 100)");
-        Option<bool> detach = new("--detach", "-d") { Description = "Do not wait until the tasks have moved" };
-        Option<bool> status = new("--status") { Description = "Only show the progress of the last moves" };
-        Option<bool> stop = new("--stop") { Description = "Start no more moves. Moves in progress continue" };
-        const string Description = "Show or start moves of running tasks from full nodes to empty nodes";
+        Option<ulong?> parallel = Flag.Number("--parallel", "Maximum number of tasks to move simultaneously (default 1)");
+        Option<ulong?> moves = Flag.Number("--max-moves", "Maximum number of tasks to move (default 100)");
+        Option<bool> detach = new("--detach", "-d") { Description = "Exit immediately instead of waiting for the tasks to move" };
+        Option<bool> status = new("--status") { Description = "Only show the progress of the latest rebalance" };
+        Option<bool> stop = new("--stop") { Description = "Stop rebalancing. Moves already in progress continue" };
+        const string Description = "Plan or start moving running tasks from busy nodes to underused nodes";
         return cli.CreateCommand("rebalance", Description, [ids, apply, parallel, moves, detach, status, stop], async run =>
         {
             if (run.Get(status) || run.Get(stop))
             {
-                Cli.Require(!run.Get(apply), "use --apply, --status or --stop, not several of them");
+                Cli.Require(!run.Get(apply), "use only one of --apply, --status and --stop");
                 RebalanceStatus last = run.Get(stop)
                     ? await run.Client.Rebalancing.StopAsync(run.Cancellation)
                     : await run.Client.Rebalancing.GetStatusAsync(run.Cancellation);
@@ -44,11 +44,11 @@ internal static class RebalanceCommand
             Print(run, plan, await run.ReadNamesAsync());
             if (plan.Moves.Count == 0)
             {
-                run.Output.WriteLine("No task would be better on another node.");
+                run.Output.WriteLine("No tasks need to move.");
             }
             else if (!run.Get(apply))
             {
-                run.Output.WriteLine("Nothing has moved. Run the command again with --apply to move these tasks.");
+                run.Output.WriteLine("No tasks were moved. Rerun the command with --apply to move them.");
             }
             else
             {
@@ -64,7 +64,7 @@ internal static class RebalanceCommand
     {
         if (status.State == State.None)
         {
-            return "No task was moved yet.";
+            return "No tasks have been moved yet.";
         }
 
         string skipped = status.Skipped == 0 ? "" : $", {status.Skipped} no longer possible";
@@ -95,13 +95,13 @@ internal static class RebalanceCommand
         }
         catch (OperationCanceledException)
         {
-            await run.Cli.Error.WriteLineAsync("The moves continue in the background. Use --status to see them, or --stop to end them.");
+            await run.Cli.Error.WriteLineAsync("Rebalancing continues in the background. Use --status to check it or --stop to stop it.");
             throw;
         }
 
         if (end.State == State.Stopped)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"not all tasks have moved: {end.Message}");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"not all tasks were moved: {end.Message}");
         }
     }
 
@@ -131,13 +131,13 @@ internal static class RebalanceCommand
 
         foreach (FixedService service in plan.FixedServices)
         {
-            run.Output.WriteLine($"The tasks of {names.Service(service.ServiceId)} do not move: {service.Reason}.");
+            run.Output.WriteLine($"Not moving the tasks of {names.Service(service.ServiceId)}: {service.Reason}.");
         }
     }
 
     private static int ToNumber(ulong value, string flag, int max)
     {
-        Cli.Require(value >= 1 && value <= (ulong)max, $"{flag} must be from 1 to {max}");
+        Cli.Require(value >= 1 && value <= (ulong)max, $"{flag} must be between 1 and {max}");
         return (int)value;
     }
 }

@@ -17,11 +17,11 @@ internal static class RunCommand
     public static Command Build(Cli cli)
     {
         var flags = new RunFlags();
-        Option<bool> input = RunFlags.Switch("--interactive", "Read all of standard input, and pass it to the program").WithAlias("-i");
+        Option<bool> input = RunFlags.Switch("--interactive", "Read all of standard input and pass it to the program").WithAlias("-i");
         Option<bool> remove = RunFlags.Switch("--rm", "Accepted for compatibility. Runs are always removed");
-        Option<string?> id = Flag.Text("--id", "Start at most once under this ID. Repeat the command to reattach", "id");
-        Option<string?> output = Flag.Text("--output", "Directory for collected files. Default: the current one", "path").WithAlias("-o");
-        Option<long?> maxCollected = RunFlags.Size("--max-collected-bytes", "Limit for the total size of collected files. Default: 64m");
+        Option<string?> id = Flag.Text("--id", "Start at most once under this ID. Rerun the command to reattach", "id");
+        Option<string?> output = Flag.Text("--output", "Directory for collected files. Default: current directory", "path").WithAlias("-o");
+        Option<long?> maxCollected = RunFlags.Size("--max-collected-bytes", "Maximum total size of collected files. Default: 64m");
         const string Description = "Run a container or process once, on any node. Example: swarmctl run alpine echo hello";
         return cli.CreateCommandWithExitCode("run", Description, [.. flags.Symbols, input, remove, id, output, maxCollected], async run =>
         {
@@ -63,7 +63,7 @@ internal static class RunCommand
 
     private static async Task<byte[]> ReadInputAsync(StandardStreams streams, CancellationToken cancellationToken)
     {
-        Cli.Require(!streams.HasTerminal, "-i needs a pipe or a file. For an interactive session, use 'swarmctl task exec -it'");
+        Cli.Require(!streams.HasTerminal, "-i requires a pipe or a file. For an interactive session, use 'swarmctl task exec -it'");
         using var input = new MemoryStream();
         byte[] buffer = new byte[64 * 1024];
         int count;
@@ -81,7 +81,7 @@ internal static class RunCommand
         await TaskTarget.WarnAboutSkippedAsync(run, result.SkippedFiles);
         if (result.StandardOutput.IsTruncated || result.StandardError.IsTruncated)
         {
-            await run.WarnAsync(["the output is incomplete, because it exceeded --max-output or the run was interrupted"]);
+            await run.WarnAsync(["the output is incomplete because it exceeded --max-output or the run was interrupted"]);
         }
 
         if (result.Outcome != RunOutcome.Exited)

@@ -15,13 +15,13 @@ internal sealed class RunFlags
     private readonly Option<string[]> _env = Flag.Pairs("--env", "Environment variable. KEY alone passes its local value").WithAlias("-e");
     private readonly Option<string[]> _labels = Flag.Pairs("--label", "Label for 'sandbox ls --filter'").WithAlias("-l");
     private readonly Option<string?> _directory = Flag.Text("--workdir", "Working directory", "path").WithAlias("-w");
-    private readonly Option<string?> _user = Flag.Text("--user", "User name or uid, with an optional :group", "user").WithAlias("-u");
-    private readonly Option<string[]> _files = Flag.Texts("--file", "File or directory to copy in before the start", "LOCAL:REMOTE");
-    private readonly Option<string[]> _collect = Flag.Texts("--collect", "File or directory to copy out after the exit", "path");
+    private readonly Option<string?> _user = Flag.Text("--user", "User name or UID, with an optional :group", "user").WithAlias("-u");
+    private readonly Option<string[]> _files = Flag.Texts("--file", "File or directory to copy in before the run", "LOCAL:REMOTE");
+    private readonly Option<string[]> _collect = Flag.Texts("--collect", "File or directory to copy out after the run", "path");
     private readonly Option<string[]> _constraints = Flag.List("--constraint", "Placement constraint", "expression");
     private readonly Option<long?> _cpus = Flag.Value("--cpus", "CPU limit, such as 0.5", "cores", SpecText.ParseCpus);
     private readonly Option<long?> _memory = Size("--memory", "Memory limit. Default for a container: 512m").WithAlias("-m");
-    private readonly Option<long?> _maxOutput = Size("--max-output", "Limit for each output stream, up to 1g. Default: 16m");
+    private readonly Option<long?> _maxOutput = Size("--max-output", "Maximum size of each output stream, up to 1g. Default: 16m");
     private readonly Option<TimeSpan?> _timeout = Flag.Duration("--timeout", "Kill the program after this time. Default: 10m");
     private readonly Option<string?> _entrypoint = Flag.Text("--entrypoint", "Override the image's entrypoint", "program");
     private readonly Option<string?> _pull = Flag.OneOf("--pull", "When to pull the image. Default: missing", "always", "missing", "never");
@@ -30,7 +30,7 @@ internal sealed class RunFlags
     private readonly Option<string[]> _egress = Flag.Texts("--allow-egress", "Let the container reach an address or range", "cidr");
     private readonly Option<long?> _pids = Flag.Value(
         "--pids-limit",
-        "Limit for the container's processes and threads. Default: 256",
+        "Maximum number of processes and threads in the container. Default: 256",
         "number",
         static text => Parse.Number(text, 1, int.MaxValue)
     );

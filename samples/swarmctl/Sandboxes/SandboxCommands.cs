@@ -47,7 +47,7 @@ internal static class SandboxCommands
     private static Command Remove(Cli cli)
     {
         Argument<string[]> ids = new("sandbox ID") { Description = "Exact IDs of sandboxes or runs", Arity = ArgumentArity.OneOrMore };
-        return cli.CreateCommand("remove", "Kill sandboxes or runs, and delete their files", [ids], run => run.ForEachAsync(ids, async id =>
+        return cli.CreateCommand("remove", "Kill sandboxes or runs and delete their files", [ids], run => run.ForEachAsync(ids, async id =>
             {
                 if (!await run.Client.Sandboxes.RemoveAsync(id, run.Cancellation))
                 {

@@ -23,7 +23,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     /// <summary>Gets additional <c>ls</c> columns for this object kind.</summary>
     protected virtual (string Heading, Func<T, string> Cell)[] Columns => [];
 
-    public Command Build() => Cli.CreateGroup(kind, $"{type} management", Create(), Inspect(), List(), Remove(), Update(), Versions());
+    public Command Build() => Cli.CreateGroup(kind, $"Manage {kind}s", Create(), Inspect(), List(), Remove(), Update(), Versions());
 
     protected abstract DataOperations<T, TSpec, TFilters> Operations(Invocation run);
 
@@ -38,11 +38,11 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     private Command Create()
     {
         Argument<string> name = new($"{kind} name") { Description = $"Name of the new {kind}" };
-        var file = new DataFile($"File with the data, at most {maxSize}");
-        Option<string[]> label = Flag.Pairs("--label", $"Labels of the {kind}").WithAlias("-l");
+        var file = new DataFile($"File to read the data from, at most {maxSize}");
+        Option<string[]> label = Flag.Pairs("--label", $"Labels for the {kind}").WithAlias("-l");
         Option<string?> template = Flag.OneOf(
             "--template-driver",
-            $"golang: the {kind} is a template, and each task gets its own values, such as {{{{.Task.Slot}}}}",
+            $"Template driver: golang expands the {kind} for each task, with placeholders such as {{{{.Task.Slot}}}}",
             SwarmDefaults.TemplateDriver
         );
         return cli.CreateCommand("create", $"Create a {kind}", [name, .. file.Symbols, label, .. CreateFlags, template], async run =>
@@ -114,7 +114,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     private Command Remove()
     {
         Argument<string[]> named = ObjectArguments.Ids(kind, ArgumentSuffix);
-        return cli.CreateCommand("remove", $"Remove {kind}s. The name of a {kind} removes all its versions", [named], run =>
+        return cli.CreateCommand("remove", $"Remove {kind}s. Removing a {kind} by name removes all its versions", [named], run =>
         {
             var removed = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
             return run.ForEachAsync(named, async name =>
@@ -148,8 +148,8 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     private Command Update()
     {
         Argument<string> named = ObjectArguments.Id(kind, ArgumentSuffix);
-        var file = new DataFile("File with the new data");
-        Option<ulong?> keep = Flag.Number("--keep", "Number of versions to keep if no service uses the others (default 10; 0 keeps all)");
+        var file = new DataFile("File to read the new data from");
+        Option<ulong?> keep = Flag.Number("--keep", "Number of versions to keep, plus any that are in use (default 10; 0 keeps all)");
         string description = $"Create a new version of a {kind}. Services that follow the latest version are updated";
         return cli.CreateCommand("update", description, [named, .. file.Symbols, keep], async run =>
         {
@@ -206,8 +206,8 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
         ];
         Cli.Require(
             users.Length == 0,
-            $"{kind} {name} is in use, so none of its {versions.Count} versions was removed: {string.Join(", ", users)}. "
-                + "Change the services first, or remove a single version by its ID"
+            $"{kind} {name} is in use, so none of its {versions.Count} versions were removed: {string.Join(", ", users)}. Update the "
+                + "services first, or remove a single version by ID"
         );
     }
 

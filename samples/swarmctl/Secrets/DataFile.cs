@@ -14,7 +14,7 @@ internal sealed class DataFile(string description)
 
     private readonly Argument<string?> _argument = new("file")
     {
-        Description = "File with the data, the same as --file",
+        Description = "File to read the data from (same as --file)",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
@@ -51,7 +51,7 @@ internal sealed class DataFile(string description)
         StandardStreams streams = run.Cli.OpenStreams();
         if (streams.HasTerminal)
         {
-            await run.Cli.Error.WriteLineAsync("Enter the data. Press Ctrl-D at the start of a line to end it.");
+            await run.Cli.Error.WriteLineAsync("Enter the data, then press Ctrl-D on an empty line.");
         }
 
         return streams.Input;

@@ -61,7 +61,7 @@ internal static class PolicyFields
         }
 
         fields.AddHeading(indent + "Health Check");
-        fields.Add(indent + " Command", health.Test.Count == 0 ? "of the image" : string.Join(' ', health.Test));
+        fields.Add(indent + " Command", health.Test.Count == 0 ? "image default" : string.Join(' ', health.Test));
         fields.AddIfSet(indent + " Interval", Format(health.Interval));
         fields.AddIfSet(indent + " Timeout", Format(health.Timeout));
         fields.AddIfSet(indent + " Retries", health.Retries == 0 ? "" : health.Retries.ToString(CultureInfo.InvariantCulture));

@@ -15,11 +15,11 @@ internal static class ScaleCommand
     {
         Argument<string[]> scales = new("service ID=replicas")
         {
-            Description = "Services with their new numbers of replicas, such as web=5",
+            Description = "Services and their new replica counts, such as web=5",
             Arity = ArgumentArity.OneOrMore,
         };
         var wait = new WaitFlags();
-        return cli.CreateCommand("scale", "Change the number of replicas of services", [scales, .. wait.Symbols], async run =>
+        return cli.CreateCommand("scale", "Scale one or more replicated services", [scales, .. wait.Symbols], async run =>
         {
             // Validate every argument first, so that a typo doesn't leave only some services scaled.
             (string Name, ulong Replicas)[] desired = [.. run.Get(scales).Select(Read)];
@@ -55,7 +55,7 @@ internal static class ScaleCommand
         {
             string name = before.Spec.Annotations.Name;
             await run.Cli.Error.WriteLineAsync(
-                $"{name} no longer scales by itself. To start this again: swarmctl service update {name} --replicas {range}"
+                $"autoscaling is now disabled for {name}. To re-enable it: swarmctl service update {name} --replicas {range}"
             );
         }
     }
@@ -73,6 +73,6 @@ internal static class ScaleCommand
     private static void SetReplicas(ServiceSpec spec, string name, ulong replicas) =>
         Cli.Require(
             ServiceSpecMapper.TrySetReplicas(spec, replicas),
-            $"service {name} is global: it has one task on each node, and no number of replicas"
+            $"service {name} cannot be scaled because it is global: it runs one task per node"
         );
 }

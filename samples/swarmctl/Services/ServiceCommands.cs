@@ -22,7 +22,7 @@ internal static class ServiceCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "service",
-            "Service management",
+            "Manage services",
             Create(cli),
             HistoryCommands.Difference(cli),
             ForgetDataCommand.Build(cli),
@@ -62,10 +62,10 @@ internal static class ServiceCommands
         Argument<string> id = ObjectArguments.Id("service");
         var flags = new ServiceFlags();
         var wait = new WaitFlags();
-        Option<bool> rollback = new("--rollback") { Description = "Restore the spec from before the last update" };
+        Option<bool> rollback = new("--rollback") { Description = "Roll back to the previous spec" };
 
         // The flags are shared with create, so their help mentions defaults that don't apply here.
-        const string Description = "Update a service. Values that you do not set stay the same: the defaults are only for new services";
+        const string Description = "Update a service. Omitted flags keep their current values; the defaults apply only to new services";
         Symbol[] symbols = [id, rollback, .. DockerNames.AddTo(flags.ForUpdate), .. wait.Symbols];
         return cli.CreateCommand("update", Description, symbols, async run =>
         {
@@ -76,7 +76,7 @@ internal static class ServiceCommands
                 {
                     throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,
-                        $"--rollback cannot be combined with {other.Name}: use two commands"
+                        $"--rollback cannot be combined with {other.Name}: run them as separate commands"
                     );
                 }
 
@@ -113,8 +113,8 @@ internal static class ServiceCommands
                 if (!hasChanged)
                 {
                     await run.Cli.Error.WriteLineAsync(
-                        $"Nothing to change: service {ObjectNaming.GetName(service)} already has these settings. "
-                            + "--force replaces its tasks anyway."
+                        $"Nothing to change: service {ObjectNaming.GetName(service)} already has these settings. Use --force to replace "
+                            + "its tasks anyway."
                     );
                 }
             }
@@ -128,7 +128,7 @@ internal static class ServiceCommands
     {
         Argument<string> id = ObjectArguments.Id("service");
         var wait = new WaitFlags();
-        return cli.CreateCommand("promote", "Continue an update that waits after its canaries", [id, .. wait.Symbols], async run =>
+        return cli.CreateCommand("promote", "Promote a canary update to the remaining tasks", [id, .. wait.Symbols], async run =>
         {
             Service service = await run.Client.Services.PromoteAsync(run.Get(id), run.Cancellation);
             run.Output.WriteLine(service.Id);
@@ -194,8 +194,8 @@ internal static class ServiceCommands
     /// <param name="cli">The CLI context.</param>
     public static Command ListOfStack(Cli cli)
     {
-        Argument<string> stack = new("stack") { Description = "Name of the stack" };
-        return CreateList(cli, "services", "List the services of a stack", stack);
+        Argument<string> stack = new("stack") { Description = "Stack name" };
+        return CreateList(cli, "services", "List the services in a stack", stack);
     }
 
     private static Command CreateList(Cli cli, string name, string description, Argument<string>? stack)
@@ -257,12 +257,12 @@ internal static class ServiceCommands
     {
         if (service.HasWaitingCanaries())
         {
-            return service.Spec.GetCanaryPromotionDelay() is null ? "canary waits for promotion" : "canary waits for automatic promotion";
+            return service.Spec.GetCanaryPromotionDelay() is null ? "canary awaiting promotion" : "canary awaiting automatic promotion";
         }
 
         if (service.HasActiveCanaries())
         {
-            return "canary starts";
+            return "canary starting";
         }
 
         return service.UpdateStatus?.State switch

@@ -100,7 +100,7 @@ internal static class ServiceFields
     public static string Replicas(Service service, ServiceStatus status) =>
         service.Spec?.ModeCase switch
         {
-            ServiceSpec.ModeOneofCase.ReplicatedJob when !BatchJobRuns.HasStarted(service) && service.GetRun() == 0 => "no run yet",
+            ServiceSpec.ModeOneofCase.ReplicatedJob when !BatchJobRuns.HasStarted(service) && service.GetRun() == 0 => "no runs yet",
             ServiceSpec.ModeOneofCase.ReplicatedJob => string.Create(
                 CultureInfo.InvariantCulture,
                 $"{status.CompletedTasks}/{service.Spec.ReplicatedJob.TotalCompletions} completed"

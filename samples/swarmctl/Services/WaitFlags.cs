@@ -16,12 +16,12 @@ internal sealed class WaitFlags
 
     private readonly Option<bool> _wait = new("--wait")
     {
-        Description = "Show progress until the service matches its spec (default on a terminal)",
+        Description = "Wait for the service to converge, showing progress (default in a terminal)",
     };
 
     private readonly Option<bool?> _detach = new("--detach", "-d") { Description = "Do not wait for the service (default in scripts)" };
 
-    private readonly Option<bool> _quiet = new("--quiet", "-q") { Description = "Do not show progress while waiting" };
+    private readonly Option<bool> _quiet = new("--quiet", "-q") { Description = "Suppress progress output" };
 
     private readonly Option<TimeSpan?> _timeout = Flag.Duration("--wait-timeout", "Maximum time to wait (default 5m0s)");
 
@@ -63,7 +63,7 @@ internal sealed class WaitFlags
         }
 
         TimeSpan timeout = run.Get(_timeout) ?? new ServiceWaitOptions().Timeout;
-        Cli.Require(timeout > TimeSpan.Zero, "--wait-timeout must be more than 0s");
+        Cli.Require(timeout > TimeSpan.Zero, "--wait-timeout must be greater than 0s");
         string[] ids = [.. serviceIds.Distinct(StringComparer.Ordinal)];
         SwarmException?[] results;
         try
@@ -91,7 +91,7 @@ internal sealed class WaitFlags
         }
         catch (OperationCanceledException)
         {
-            await run.Cli.Error.WriteLineAsync("The cluster continues in the background.");
+            await run.Cli.Error.WriteLineAsync("The operation continues in the background.");
             throw;
         }
 
@@ -117,7 +117,8 @@ internal sealed class WaitFlags
             ServicePhase.Paused => $"paused: {progress.Reason}",
             ServicePhase.RolledBack => $"rolled back: {progress.Reason}",
             ServicePhase.Canary when progress.PromoteAfter is null =>
-                $"canary: continue with 'swarmctl service promote {progress.Name}', or return with 'swarmctl service rollback {progress.Name}'",
+                $"canary: continue with 'swarmctl service promote {progress.Name}', or roll back with 'swarmctl service rollback "
+                    + $"{progress.Name}'",
             ServicePhase.Canary => $"canary: {progress.Reason}",
             ServicePhase.Stopped => $"stopped: {progress.Reason}",
             _ => progress.Reason.Length == 0 ? "converging" : $"converging ({progress.Reason})",

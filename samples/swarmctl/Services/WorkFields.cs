@@ -63,7 +63,7 @@ internal static class WorkFields
     }
 
     /// <summary>Gets a log driver's display name. An unnamed driver only sets options for the engine's default driver.</summary>
-    public static string GetName(Driver logDriver) => logDriver.Name.Length > 0 ? logDriver.Name : "default of the Docker Engine";
+    public static string GetName(Driver logDriver) => logDriver.Name.Length > 0 ? logDriver.Name : "Docker Engine default";
 
     private static void Container(FieldList fields, ContainerSpec container, string indent)
     {

@@ -11,16 +11,16 @@ internal sealed class ComposeFlags
 
     private readonly Option<string[]> _files = Flag.Texts(
             "--compose-file",
-            "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files: the last has priority",
+            "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files; later files take precedence",
             "path"
         )
         .WithAlias("-c", "--bundle-file"); // The latter is from Docker 1.12 to 19.03.
 
-    private readonly Option<string[]> _profiles = Flag.Texts("--profile", "Also use the services of this profile", "name");
+    private readonly Option<string[]> _profiles = Flag.Texts("--profile", "Also include the services in this profile", "name");
 
     private readonly Option<string[]> _variables = Flag.Texts(
         "--env-file",
-        "File with variables for the Compose files, one NAME=VALUE in each line (default .env beside the first file)",
+        "File of variables for the Compose files, one NAME=VALUE per line (default: .env next to the first file)",
         "path"
     );
 
@@ -34,7 +34,7 @@ internal sealed class ComposeFlags
     public string[] GetFiles(Invocation run)
     {
         string[] files = run.Get(_files) ?? [];
-        Cli.Require(files.Length > 0, "add a Compose file, such as --compose-file compose.yml");
+        Cli.Require(files.Length > 0, "specify a Compose file, such as --compose-file compose.yml");
         return files;
     }
 

@@ -18,7 +18,7 @@ internal static class StackCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "stack",
-            "Stack management: applications of several services, described in Compose files",
+            "Manage stacks: multi-service applications defined in Compose files",
             Format(cli),
             StackDeployCommand.Build(cli),
             List(cli),
@@ -30,10 +30,10 @@ internal static class StackCommands
     private static Command Format(Cli cli)
     {
         var files = new ComposeFlags();
-        Option<bool> keep = new("--skip-interpolation") { Description = "Keep the variables as they are" };
+        Option<bool> keep = new("--skip-interpolation") { Description = "Do not interpolate variables" };
         return cli.CreateCommand(
             "config",
-            "Print the merged Compose files, with all values in their long forms",
+            "Print the merged Compose files, with all values in long syntax",
             [.. files.Symbols, keep],
             run =>
             {
@@ -70,9 +70,9 @@ internal static class StackCommands
 
     private static Command Remove(Cli cli)
     {
-        Argument<string[]> names = new("stack") { Description = "Names of stacks", Arity = ArgumentArity.OneOrMore };
-        Option<bool?> detach = new("--detach", "-d") { Description = "Do not wait until all tasks have ended (default true)" };
-        return cli.CreateCommand("rm", "Remove stacks: their services, secrets, configs and networks", [names, detach], run =>
+        Argument<string[]> names = new("stack") { Description = "Stack names", Arity = ArgumentArity.OneOrMore };
+        Option<bool?> detach = new("--detach", "-d") { Description = "Do not wait for all tasks to stop (default true)" };
+        return cli.CreateCommand("rm", "Remove stacks, including their services, secrets, configs and networks", [names, detach], run =>
         {
             ServiceWaitOptions? wait = run.Get(detach) == false ? new ServiceWaitOptions() : null;
             return run.ForEachAsync(names, async name =>

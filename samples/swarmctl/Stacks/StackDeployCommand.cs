@@ -13,28 +13,28 @@ internal static class StackDeployCommand
     /// <param name="cli">The CLI context.</param>
     public static Command Build(Cli cli)
     {
-        Argument<string> name = new("stack") { Description = "Name of the stack. The names of its services start with it" };
+        Argument<string> name = new("stack") { Description = "Stack name, used as the prefix of its service names" };
         var files = new ComposeFlags();
         var wait = new WaitFlags();
         Option<bool> prune = new("--prune")
         {
-            Description = "Remove the services, networks, secrets and configs that the Compose file no longer contains",
+            Description = "Remove services, networks, secrets and configs that are no longer in the Compose file",
         };
         Option<bool> twoWriters = new("--allow-two-writers")
         {
-            Description = "Let a service write to the volume of one that the Compose file no longer contains, and that still runs",
+            Description = "Allow a service to write to the volume of a running service that is no longer in the Compose file",
         };
         Option<bool> onlyPlan = new("--dry-run") { Description = "Only print what would change" };
         Option<string?> resolve = Flag.OneOf(
             "--resolve-image",
-            "When to ask registries for the digests of images, so that all nodes run the same image (default always)",
+            "When to query registries for image digests so that all nodes run the same image (default always)",
             "always",
             "changed",
             "never"
         );
         Option<bool> withAuth = new("--with-registry-auth")
         {
-            Description = "Send the credentials of 'docker login' to the nodes, so that they can pull the images",
+            Description = "Send your 'docker login' credentials to the nodes so that they can pull the images",
         };
         Symbol[] symbols = [name, .. files.Symbols, prune, twoWriters, onlyPlan, resolve, withAuth, .. wait.Symbols];
         return cli.CreateCommand("deploy", "Create or update a stack from a Compose file", symbols, async run =>
@@ -82,7 +82,7 @@ internal static class StackDeployCommand
         }
         catch (SwarmException) when (writer.HasChanged)
         {
-            await run.Cli.Error.WriteLineAsync($"Only a part of stack {stack.Name} is deployed. Solve the problem and repeat the command.");
+            await run.Cli.Error.WriteLineAsync($"Stack {stack.Name} was only partially deployed. Fix the problem and rerun the command.");
             throw;
         }
     }
@@ -123,7 +123,8 @@ internal static class StackDeployCommand
         let name = spec.Annotations.Name
         let range = ScalingFlags.FindRange(spec)
         where range is not null && deployment.Services.Any(s => s.Spec.Annotations.Name == name && ScalingFlags.FindRange(s.Spec) is null)
-        select $"automatic scaling of {name} is off, because a person has set a number. To switch it on: swarmctl service update {name} --replicas {range}";
+        select $"autoscaling is disabled for {name} because its replica count was set manually. To re-enable it: swarmctl service update "
+            + $"{name} --replicas {range}";
 
     private static async Task WarnAsync(Invocation run, IEnumerable<string> warnings)
     {

@@ -28,8 +28,8 @@ internal static class PsCommand
     /// <param name="cli">The CLI context.</param>
     public static Command ForServices(Cli cli)
     {
-        Argument<string[]> ids = new("service ID") { Description = "IDs or names of services", Arity = ArgumentArity.OneOrMore };
-        return Create(cli, "List the tasks of services, including earlier tasks of each slot", ids, async (run, reference, filters) =>
+        Argument<string[]> ids = new("service ID") { Description = "Service IDs or names", Arity = ArgumentArity.OneOrMore };
+        return Create(cli, "List the tasks of services, including each slot's previous tasks", ids, async (run, reference, filters) =>
             filters.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id)
         );
     }
@@ -38,8 +38,8 @@ internal static class PsCommand
     /// <param name="cli">The CLI context.</param>
     public static Command ForStacks(Cli cli)
     {
-        Argument<string[]> names = new("stack") { Description = "Names of stacks", Arity = ArgumentArity.OneOrMore };
-        return Create(cli, "List the tasks of stacks, including earlier tasks of each slot", names, async (run, name, filters) =>
+        Argument<string[]> names = new("stack") { Description = "Stack names", Arity = ArgumentArity.OneOrMore };
+        return Create(cli, "List the tasks in stacks, including each slot's previous tasks", names, async (run, name, filters) =>
         {
             IReadOnlyList<Service> services = await run.Client.Services.ListAsync(
                 new() { Labels = { [StackLabels.Namespace] = name } },
@@ -56,10 +56,10 @@ internal static class PsCommand
     {
         Argument<string[]> ids = new("node ID")
         {
-            Description = "IDs or names of nodes (default: all nodes)" + NodeReference.SelfHelp,
+            Description = "Node IDs or names (default: all nodes)" + NodeReference.SelfHelp,
             Arity = ArgumentArity.ZeroOrMore,
         };
-        return Create(cli, "List the tasks on nodes, including ended tasks", ids, async (run, reference, filters) =>
+        return Create(cli, "List the tasks on nodes, including stopped tasks", ids, async (run, reference, filters) =>
             filters.NodeIds.Add((await NodeReference.ResolveAsync(run, reference)).Id)
         );
     }

@@ -89,7 +89,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         if (story.MissingNodes.Count > 0)
         {
             output.WriteLine();
-            WriteLine("These nodes have no task of the service:");
+            WriteLine("These nodes have no task for the service:");
             WriteNodes(story.MissingNodes);
         }
     }
@@ -100,13 +100,13 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     {
         if (scaling.Problem.Length > 0)
         {
-            WriteLine($"Problem with scaling ({Human.Ago(scaling.ProblemSince, now)}): {scaling.Problem}.");
+            WriteLine($"Autoscaling problem ({Human.Ago(scaling.ProblemSince, now)}): {scaling.Problem}.");
         }
 
         if (scaling.Decisions.Count > 0)
         {
             output.WriteLine();
-            WriteLine("The service scaled by itself:");
+            WriteLine("Autoscaling history:");
         }
 
         foreach (ScalingDecision decision in scaling.Decisions.TakeLast(all ? int.MaxValue : MaxDecisions))
@@ -123,7 +123,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         WriteNodes(story.Obstacles);
         if (story.Attempts.Count > 0)
         {
-            WriteLine("Earlier tasks:");
+            WriteLine("Previous tasks:");
         }
 
         foreach (SlotAttempt attempt in story.Attempts)
@@ -192,13 +192,13 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     {
         if (schedule.Problem.Length > 0)
         {
-            WriteLine($"Problem with the schedule: {schedule.Problem}.");
+            WriteLine($"Schedule problem: {schedule.Problem}.");
         }
 
         if (schedule.History.Count > 0)
         {
             output.WriteLine();
-            WriteLine("The last planned times:");
+            WriteLine("Recent occurrences:");
         }
 
         foreach (PlannedRun entry in schedule.History.TakeLast(all ? int.MaxValue : MaxDecisions))

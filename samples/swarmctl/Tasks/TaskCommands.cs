@@ -13,7 +13,7 @@ internal static class TaskCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup(
             "task",
-            "Task management",
+            "Manage tasks",
             ExecCommand.Build(cli),
             Inspect(cli),
             List(cli),
@@ -23,7 +23,7 @@ internal static class TaskCommands
         );
 
     /// <summary>Creates the task ID argument.</summary>
-    public static Argument<string> Id() => new("task ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
+    public static Argument<string> Id() => new("task ID") { Description = "Task ID, which can be shortened to 4 characters" };
 
     private static Command Inspect(Cli cli)
     {

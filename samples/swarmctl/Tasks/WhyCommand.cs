@@ -14,7 +14,7 @@ internal static class WhyCommand
         Argument<string> id = ObjectArguments.Id("service");
         Option<bool> all = All();
         var format = new FormatFlag();
-        const string Description = "Explain in words why tasks of a service do not run, and how earlier tasks ended";
+        const string Description = "Explain why a service's tasks are not running, and why previous tasks stopped";
         return cli.CreateCommand("why", Description, [id, all, format.Option], async run =>
         {
             ServiceStory story = await run.Client.Services.ExplainAsync(run.Get(id), run.Cancellation);
@@ -32,7 +32,7 @@ internal static class WhyCommand
         Argument<string> id = TaskCommands.Id();
         Option<bool> all = All();
         var format = new FormatFlag();
-        const string Description = "Explain in words why a task does not run, and how earlier tasks of its slot ended";
+        const string Description = "Explain why a task is not running, and why previous tasks in its slot stopped";
         return cli.CreateCommand("why", Description, [id, all, format.Option], async run =>
         {
             SlotStory story = await run.Client.Tasks.ExplainAsync(run.Get(id), run.Cancellation);

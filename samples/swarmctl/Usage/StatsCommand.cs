@@ -18,13 +18,13 @@ internal static class StatsCommand
     {
         Argument<string[]> ids = new("service ID")
         {
-            Description = "IDs or names of services (default: all tasks)",
+            Description = "Service IDs or names (default: all tasks)",
             Arity = ArgumentArity.ZeroOrMore,
         };
-        Option<string?> by = Flag.OneOf("--by", "Show one line for each task (default), service or node", "task", "service", "node");
-        Option<bool> once = new("--no-stream") { Description = "Print the values once. Without a terminal, this is the default" };
+        Option<string?> by = Flag.OneOf("--by", "Show one row per task (default), service or node", "task", "service", "node");
+        Option<bool> once = new("--no-stream") { Description = "Print the statistics once and exit (default when not in a terminal)" };
         var flags = new ListFlags();
-        const string Description = "Show how much processor time and memory tasks use";
+        const string Description = "Show the CPU and memory usage of tasks";
         return cli.CreateCommand("stats", Description, [ids, by, once, .. flags.Symbols], async run =>
         {
             var selection = new ReadUsageRequest();
@@ -61,7 +61,7 @@ internal static class StatsCommand
         {
             string nodes = string.Join(", ", report.MissingNodeIds.Select(names.Node));
             await run.Cli.Error.WriteLineAsync(
-                $"Warning: no values from {nodes}. These nodes are not connected, or they are Docker Engines."
+                $"Warning: no statistics from {nodes}. These nodes are either disconnected or Docker Engines."
             );
         }
     }

@@ -15,7 +15,7 @@ internal static class HistoryCommands
     {
         Argument<string> id = ObjectArguments.Id("service");
         var flags = new ListFlags();
-        const string Description = "List the specs that a service had. The star marks the current spec";
+        const string Description = "List a service's revisions. An asterisk marks the current one";
         return cli.CreateCommand("history", Description, [id, .. flags.Symbols], async run =>
         {
             ServiceHistory history = await run.Client.Services.GetHistoryAsync(run.Get(id), run.Cancellation);
@@ -63,7 +63,7 @@ internal static class HistoryCommands
         Argument<string> id = ObjectArguments.Id("service");
         Option<ulong?> from = Flag.Number("--from", "First revision, from 'service history' (default: the one before the last change)");
         Option<ulong?> to = Flag.Number("--to", "Second revision (default: the current spec)");
-        const string Description = "Show the differences between two specs of a service (default: its last change)";
+        const string Description = "Show the differences between two revisions of a service (default: its last change)";
         return cli.CreateCommand("diff", Description, [id, from, to], async run =>
         {
             ServiceHistory history = await run.Client.Services.GetHistoryAsync(run.Get(id), run.Cancellation);
@@ -86,7 +86,7 @@ internal static class HistoryCommands
             if (changes.Count == 0)
             {
                 await run.Cli.Error.WriteLineAsync(
-                    before == after ? $"The service has only revision {after}." : $"The revisions {before} and {after} are equal."
+                    before == after ? $"The service has only revision {after}." : $"Revisions {before} and {after} are identical."
                 );
             }
         });

@@ -14,8 +14,8 @@ internal static class RollbackCommand
     {
         Argument<string> id = ObjectArguments.Id("service");
         var wait = new WaitFlags();
-        Option<ulong?> revision = Flag.Number("--to", "Revision to restore, from 'service history' (default: before the last update)");
-        const string Description = "Restore the spec of a service from before its last update";
+        Option<ulong?> revision = Flag.Number("--to", "Revision to restore, from 'service history' (default: the previous one)");
+        const string Description = "Roll back a service to its previous spec";
         return cli.CreateCommand("rollback", Description, [id, revision, .. wait.Symbols], async run =>
         {
             Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);

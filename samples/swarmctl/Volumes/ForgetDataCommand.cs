@@ -15,17 +15,18 @@ internal static class ForgetDataCommand
     public static Command Build(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
-        Option<ulong?> slot = Flag.Number("--slot", "Only the task with this number (default: all tasks that wait)");
+        Option<ulong?> slot = Flag.Number("--slot", "Only release the task in this slot (default: all waiting tasks)");
         Option<bool> useCopy = new("--use-copy")
         {
-            Description = "Let the task stay with another volume of the same name: your copy, or a restored one",
+            Description = "Pin the task to another volume with the same name, such as a copy or a restored backup",
         };
-        Option<string?> node = new("--node") { Description = "With --use-copy: the node of the copy, if several nodes have one" };
+        Option<string?> node = new("--node") { Description = "With --use-copy, the node whose copy to use if there are several" };
         var wait = new WaitFlags();
-        const string Description = "Let tasks that wait for the node with their data start elsewhere, with an empty volume or your copy";
+        const string Description =
+            "Let tasks that are waiting for the node with their data start elsewhere, with an empty volume or your copy";
         return cli.CreateCommand("forget-data", Description, [id, slot, useCopy, node, .. wait.Symbols], async run =>
         {
-            Cli.Require(run.Get(useCopy) || run.Get(node) is null, "--node selects a copy. Add --use-copy");
+            Cli.Require(run.Get(useCopy) || run.Get(node) is null, "--node requires --use-copy");
             Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
             IReadOnlyList<LocalVolume> volumes = await run.Client.Volumes.ListLocalAsync(run.Cancellation);
             LocalVolume[] copies = await FindCopiesAsync(run, service, run.Get(slot), volumes);
@@ -40,10 +41,10 @@ internal static class ForgetDataCommand
             foreach (DataLocation data in await run.Client.Services.ForgetDataAsync(service.Id, run.Get(slot), nodeIds, run.Cancellation))
             {
                 string next = Array.Find(copies, c => c.Name == data.Volume) is { } copy
-                    ? $"It now stays with the copy on {copy.Node}"
-                    : "On another node, it gets an empty volume, unless you have created one with this name there in the last 20 s";
+                    ? $"It is now pinned to the copy on {copy.Node}"
+                    : "On another node it will get an empty volume, unless you created one with this name there in the last 20 s";
                 run.Output.WriteLine(
-                    $"{data.Service}.{data.Slot} no longer waits for the volume {data.Volume} on {data.Hostname}. {next}."
+                    $"{data.Service}.{data.Slot} is no longer waiting for volume {data.Volume} on {data.Hostname}. {next}."
                 );
                 WarnAboutOtherUsers(run, data, volumes);
             }
@@ -58,17 +59,18 @@ internal static class ForgetDataCommand
         string name = copies.FirstOrDefault()?.Name ?? "";
         Cli.Require(
             copies.Length == 0 || useCopy,
-            $"the task would start with another volume of the same name: {list}. If this is your current copy, add --use-copy. If its data "
-                + $"is old, first delete it there: 'docker ps -aq --filter volume={name} | xargs -r docker rm', and then 'docker volume rm {name}'. "
-                + "The node reports this within 20 s"
+            $"the task would start with another volume of the same name: {list}. If this copy is up to date, add --use-copy. If it is "
+                + $"stale, delete it on that node first: 'docker ps -aq --filter volume={name} | xargs -r docker rm', then 'docker volume "
+                + $"rm {name}'. The node reports the change within 20 s"
         );
         Cli.Require(
             copies.Length > 0 || !useCopy,
-            $"{(node is null ? "no node reports a" : $"{node} reports no")} copy of the volume. 'swarmctl volume ls' shows a new one within 20 s"
+            $"{(node is null ? "no node reports a" : $"{node} reports no")} copy of the volume. 'swarmctl volume ls' shows new copies "
+                + "within 20 s"
         );
         Cli.Require(
             copies.DistinctBy(static c => c.Name).Count() == copies.Length,
-            $"several nodes have a copy: {list}. Select the one with the current data with --node"
+            $"several nodes have a copy: {list}. Use --node to select the one that is up to date"
         );
     }
 
@@ -87,7 +89,7 @@ internal static class ForgetDataCommand
             select name,
         ];
         string where = slot is null ? "" : $" in slot {slot}";
-        Cli.Require(names.Count > 0, $"no task of service {ObjectNaming.GetName(service)}{where} waits for the node with its data");
+        Cli.Require(names.Count > 0, $"no task of service {ObjectNaming.GetName(service)}{where} is waiting for the node with its data");
         return [.. volumes.Where(v => names.Contains(v.Name) && !v.IsNodeLost && !v.Slots.Any(s => IsCurrentSlot(service, s)))];
     }
 
@@ -108,7 +110,7 @@ internal static class ForgetDataCommand
         foreach (string other in others)
         {
             run.Output.WriteLine(
-                $"Warning: {other} still stays with the volume on {data.Hostname}. To move it too, run this command for its service."
+                $"Warning: {other} is still pinned to the volume on {data.Hostname}. To move it too, run this command for its service."
             );
         }
     }

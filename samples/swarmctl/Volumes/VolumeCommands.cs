@@ -15,7 +15,7 @@ internal static class VolumeCommands
     /// <param name="cli">The CLI environment.</param>
     /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup("volume", "Volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
+        Cli.CreateGroup("volume", "Manage volumes", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
 
     private static Command Create(Cli cli)
     {
@@ -46,7 +46,7 @@ internal static class VolumeCommands
         var flags = new ListFlags();
         FilterFlag filter = FilterFlag.ForObjects("driver=nfs, group=fast, ", "driver", "group");
         Option<bool> cluster = new("--cluster") { Description = "Only list cluster volumes, as --quiet does" };
-        const string Description = "List cluster volumes, and the local volumes of all nodes";
+        const string Description = "List cluster volumes and the local volumes on all nodes";
         return cli.CreateCommand("ls", Description, [filter.Option, cluster, .. flags.Symbols], async run =>
         {
             // --quiet prints only IDs, which local volumes don't have.
@@ -129,20 +129,20 @@ internal static class VolumeCommands
     private static Command Prune(Cli cli)
     {
         var flags = new PruneFlags();
-        Option<bool> named = new("--all", "-a") { Description = "Also remove volumes with a name. Each cluster volume has a name" };
-        const string Description = "Remove all cluster volumes that no service uses, with their data";
+        Option<bool> named = new("--all", "-a") { Description = "Also remove named volumes (all cluster volumes are named)" };
+        const string Description = "Remove all unused cluster volumes and their data";
         return cli.CreateCommand("prune", Description, [named, .. flags.Symbols], async run =>
         {
             // Like Docker, keep named volumes unless --all is set, because they may hold important data.
             if (!run.Get(named))
             {
                 await run.Cli.Error.WriteLineAsync(
-                    "Nothing was removed, because each cluster volume has a name. To remove the volumes that no service uses, add --all."
+                    "Nothing was removed because all cluster volumes are named. To remove unused volumes, add --all."
                 );
                 return;
             }
 
-            if (!await flags.ConfirmAsync(run, "This will remove all cluster volumes that no service uses, with their data."))
+            if (!await flags.ConfirmAsync(run, "This will remove all cluster volumes not used by any service, including their data."))
             {
                 return;
             }
@@ -165,7 +165,7 @@ internal static class VolumeCommands
         Argument<string[]> ids = ObjectArguments.Ids("volume");
         Option<bool> force = new("--force", "-f")
         {
-            Description = "Remove the volume only from the cluster, also if tasks use it. The storage plugin keeps the data",
+            Description = "Remove the volume from the cluster even if it is in use. The storage plugin keeps the data",
         };
         return cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
             {
@@ -179,7 +179,7 @@ internal static class VolumeCommands
     {
         Argument<string> id = ObjectArguments.Id("volume");
         Option<string?> availability = VolumeCreateFlags.CreateAvailability();
-        return cli.CreateCommand("update", "Change the availability of a volume", [id, availability], async run =>
+        return cli.CreateCommand("update", "Update a volume's availability", [id, availability], async run =>
         {
             Cli.Require(run.Get(availability) is not null, "nothing to change: add --availability active, pause or drain");
             Volume volume = await ResolveAsync(run, run.Get(id));

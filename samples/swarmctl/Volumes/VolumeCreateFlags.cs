@@ -13,28 +13,28 @@ internal sealed class VolumeCreateFlags
 {
     private readonly Argument<string> _name = new("name") { Description = "Name of the new volume" };
 
-    private readonly Option<string?> _driver = Flag.Text("--driver", "Name of the storage plugin (swarmd --volume-plugin)", "driver")
+    private readonly Option<string?> _driver = Flag.Text("--driver", "Storage plugin name (see swarmd --volume-plugin)", "driver")
         .WithAlias("-d");
 
-    private readonly Option<string[]> _options = Flag.Pairs("--opt", "Options of the storage plugin").WithAlias("-o");
+    private readonly Option<string[]> _options = Flag.Pairs("--opt", "Storage plugin options").WithAlias("-o");
 
     private readonly Option<string?> _type = Flag.OneOf(
         "--type",
-        "File system or block device: mount (default) or block",
+        "Access type: mount (file system, default) or block (block device)",
         "mount",
         "block"
     );
 
     private readonly Option<string?> _scope = Flag.OneOf(
         "--scope",
-        "Nodes that use it at the same time: single (default) or multi",
+        "How many nodes can use the volume at once: single (default) or multi",
         "single",
         "multi"
     );
 
     private readonly Option<string?> _sharing = Flag.OneOf(
         "--sharing",
-        "Tasks that use it at the same time: none (only one, default), readonly, onewriter or all",
+        "How tasks can share the volume: none (one task only, default), readonly, onewriter or all",
         "none",
         "readonly",
         "onewriter",
@@ -43,7 +43,7 @@ internal sealed class VolumeCreateFlags
 
     private readonly Option<string?> _group = Flag.Text(
         "--group",
-        "Group of the volume. Services use any volume of a group with group:NAME",
+        "Volume group. A service can request any volume in a group with group:NAME",
         "group"
     );
 
@@ -53,19 +53,19 @@ internal sealed class VolumeCreateFlags
 
     private readonly Option<Topology[]> _topologyRequired = Topologies(
         "--topology-required",
-        "Where the volume must be available, such as zone=a"
+        "Topology that the volume must be accessible from, such as zone=a"
     );
 
     private readonly Option<Topology[]> _topologyPreferred = Topologies(
         "--topology-preferred",
-        "Where the volume should be available, best first"
+        "Topology that the volume should be accessible from, in order of preference"
     );
 
     private readonly Option<string[]> _secrets = Flag.Pairs("--secret", "Secrets for the storage plugin: KEY=SECRET");
 
     private readonly Option<string?> _availability = CreateAvailability();
 
-    private readonly Option<string[]> _labels = Flag.Pairs("--label", "Labels of the volume");
+    private readonly Option<string[]> _labels = Flag.Pairs("--label", "Volume labels");
 
     /// <summary>Creates the --availability flag, which is shared with <c>volume update</c>.</summary>
     public static Option<string?> CreateAvailability() =>
@@ -95,7 +95,7 @@ internal sealed class VolumeCreateFlags
     /// <exception cref="SwarmException">The driver is missing, or a secret does not exist.</exception>
     public async Task<VolumeSpec> ToSpecAsync(Invocation run)
     {
-        Cli.Require(run.Get(_driver) is { Length: > 0 }, "the storage plugin is missing: add --driver NAME");
+        Cli.Require(run.Get(_driver) is { Length: > 0 }, "a storage plugin is required: add --driver NAME");
         var spec = new VolumeSpec
         {
             Annotations = new Annotations { Name = run.Get(_name) },

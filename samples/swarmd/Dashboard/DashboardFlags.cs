@@ -17,8 +17,8 @@ internal static class DashboardFlags
     private static readonly Option<string?> Address = new("--dashboard")
     {
         Description =
-            $"Serve a page that shows and controls the cluster, at IP:PORT. Without a value: {DefaultAddress}. "
-            + "To open it, run 'swarmctl dashboard login' on this machine",
+            $"Serve the web dashboard at IP:PORT ({DefaultAddress} if no value is given). To open it, run 'swarmctl dashboard login' on "
+            + "this machine",
         HelpName = "address",
         Arity = ArgumentArity.ZeroOrOne,
     };
@@ -26,20 +26,20 @@ internal static class DashboardFlags
     private static readonly Option<string> Certificates = new("--dashboard-certs")
     {
         Description =
-            "Directory with cert.pem and key.pem, to serve the dashboard with HTTPS. cert.pem can contain intermediate certificates",
+            "Directory with cert.pem and key.pem for serving the dashboard over HTTPS. cert.pem can include intermediate certificates",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> Url = new("--dashboard-url")
     {
         Description =
-            "Address of the dashboard for browsers, if it is behind a proxy or in a container. Default: the address of --dashboard",
+            "Public URL of the dashboard, if it is behind a proxy or in a container. Default: the --dashboard address",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<bool> Insecure = new("--insecure-dashboard")
     {
-        Description = "Allow other machines to use the dashboard without HTTPS. Everyone in the network can then take over a session",
+        Description = "Allow remote access to the dashboard without HTTPS. Anyone on the network can then hijack a session",
     };
 
     /// <summary>Gets all options.</summary>
@@ -54,7 +54,7 @@ internal static class DashboardFlags
         if (parsed.GetResult(Address) is not OptionResult { Implicit: false })
         {
             Option? alone = Array.Find(All, o => parsed.GetResult(o) is OptionResult { Implicit: false });
-            Require(alone is null, $"{alone?.Name} needs --dashboard.");
+            Require(alone is null, $"{alone?.Name} requires --dashboard.");
             return null;
         }
 
@@ -64,9 +64,8 @@ internal static class DashboardFlags
         string certificates = parsed.GetValue(Certificates)!;
         Require(
             certificates.Length > 0 || parsed.GetValue(Insecure) || IPAddress.IsLoopback(address!.Address),
-            $"--dashboard {text} accepts other machines, so it needs --dashboard-certs DIR for HTTPS. "
-                + "If a proxy adds HTTPS, add --insecure-dashboard and --dashboard-url https://HOST/. "
-                + "If you trust the network, add only --insecure-dashboard."
+            $"--dashboard {text} accepts remote connections, so it requires --dashboard-certs DIR for HTTPS. If a proxy terminates TLS, "
+                + "add --insecure-dashboard and --dashboard-url https://HOST/. If you trust the network, add only --insecure-dashboard."
         );
         return new DashboardSettings(
             address!,
@@ -83,7 +82,7 @@ internal static class DashboardFlags
                 ? url
                 : throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"--dashboard-url '{given}' must be an address for browsers, for example https://swarm.example/"
+                    $"--dashboard-url '{given}' must be an HTTP or HTTPS URL, for example https://swarm.example/"
                 );
         }
 

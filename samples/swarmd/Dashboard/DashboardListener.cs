@@ -48,7 +48,7 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
     public override async Task StartingAsync(CancellationToken cancellationToken)
     {
         await ListenAsync(App, $"the dashboard at {_settings.Address}", "--dashboard IP:PORT", cancellationToken);
-        _logger.LogInformation("the dashboard is at {Url}. To open it, run 'swarmctl dashboard login'", _settings.Url);
+        _logger.LogInformation("dashboard listening on {Url}. To open it, run 'swarmctl dashboard login'", _settings.Url);
     }
 
     public async ValueTask DisposeAsync()

@@ -72,7 +72,7 @@ internal sealed class ApiCertificates
         }
         catch (Exception e) when (e is CryptographicException or NotSupportedException)
         {
-            throw new CryptographicException($"a certificate in ca.pem is damaged: {e.Message}", e);
+            throw new CryptographicException($"a certificate in ca.pem is corrupt: {e.Message}", e);
         }
     }
 

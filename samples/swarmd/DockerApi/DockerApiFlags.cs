@@ -17,7 +17,7 @@ internal static class DockerApiFlags
 
     private static readonly Option<string[]> Addresses = new("--docker-api")
     {
-        Description = "Address on which the docker command can control the cluster: unix:///PATH or tcp://IP:PORT. Can be repeated",
+        Description = "Address to serve the Docker API on, for the Docker CLI: unix:///PATH or tcp://IP:PORT. Can be repeated",
         HelpName = "address",
         AllowMultipleArgumentsPerToken = false,
     };
@@ -25,26 +25,25 @@ internal static class DockerApiFlags
     private static readonly Option<string> Group = new("--docker-api-group")
     {
         Description =
-            "Group of users that can connect to the unix sockets of --docker-api. Each of them can run any program as root. "
-            + "Default: only the owner",
+            "Group that can connect to the --docker-api Unix sockets. Its members can run any program as root. Default: only the owner",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> Certificates = new("--docker-api-certs")
     {
         Description =
-            "Directory with ca.pem, cert.pem and key.pem for tcp:// addresses of --docker-api. Clients need a certificate of ca.pem",
+            "Directory with ca.pem, cert.pem and key.pem for --docker-api tcp:// addresses. Clients need a certificate signed by ca.pem",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<bool> Insecure = new("--insecure-docker-api")
     {
-        Description = "Allow tcp:// addresses of --docker-api without certificates. Everyone who can connect can run any program as root",
+        Description = "Allow --docker-api tcp:// addresses without TLS. Anyone who can connect can run any program as root",
     };
 
     private static readonly Option<bool> Idle = new("--idle")
     {
-        Description = "Belong to no cluster until 'docker swarm init' or 'docker swarm join'. Needs --docker-api",
+        Description = "Start without a cluster and wait for 'docker swarm init' or 'docker swarm join'. Requires --docker-api",
     };
 
     /// <summary>Gets all options.</summary>
@@ -65,7 +64,7 @@ internal static class DockerApiFlags
     public static DockerApiSettings? Read(ParseResult parsed, Uri? engine, bool isStandalone = false)
     {
         bool isIdle = parsed.GetValue(Idle);
-        Require(!isIdle || !isStandalone, "--standalone excludes --idle, because this program is then no node.");
+        Require(!isIdle || !isStandalone, "--standalone cannot be combined with --idle because this process is then not a node.");
         string[] addresses = parsed.GetValue(Addresses) ?? [];
         if (isStandalone && addresses.Length == 0)
         {
@@ -74,7 +73,7 @@ internal static class DockerApiFlags
 
         if (addresses.Length == 0)
         {
-            Require(!isIdle, "--idle needs --docker-api ADDRESS. Otherwise, this node can never create or join a cluster.");
+            Require(!isIdle, "--idle requires --docker-api ADDRESS. Otherwise, this node can never create or join a cluster.");
             return null;
         }
 
@@ -82,8 +81,8 @@ internal static class DockerApiFlags
         string certificates = parsed.GetValue(Certificates)!;
         Require(
             certificates.Length > 0 || parsed.GetValue(Insecure) || Array.TrueForAll(endPoints, static e => e is UnixDomainSocketEndPoint),
-            "--docker-api with a tcp:// address needs --docker-api-certs DIR, because each client can run any program as root. "
-                + "To allow everyone who can connect, add --insecure-docker-api."
+            "--docker-api with a tcp:// address requires --docker-api-certs DIR because any client can run programs as root. To allow "
+                + "unauthenticated access, add --insecure-docker-api."
         );
         return new DockerApiSettings(endPoints, isIdle)
         {
@@ -112,7 +111,7 @@ internal static class DockerApiFlags
 
         Require(
             engine is null || !own.Any(e => IsSame(e, engine)),
-            $"{engine} is the address of --docker-api and of the Docker Engine. Set the address of the engine with --engine-addr."
+            $"{engine} is the address of both --docker-api and the Docker Engine. Set the engine's address with --engine-addr."
         );
         return engine;
     }

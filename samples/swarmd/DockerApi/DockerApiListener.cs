@@ -42,11 +42,11 @@ internal sealed class DockerApiListener : WebListener, IAsyncDisposable
     public override async Task StartingAsync(CancellationToken cancellationToken)
     {
         string addresses = string.Join(", ", _settings.Addresses);
-        await ListenAsync(App, $"the docker command at {addresses}", "--docker-api", cancellationToken);
-        _logger.LogInformation("the docker command can use this node at {Addresses}", addresses);
+        await ListenAsync(App, $"the Docker API at {addresses}", "--docker-api", cancellationToken);
+        _logger.LogInformation("Docker API listening on {Addresses}", addresses);
         if (_settings.Certificates is null && _settings.Addresses.OfType<IPEndPoint>().FirstOrDefault() is { } open)
         {
-            _logger.LogWarning("everyone who can connect to {Address} can run any program as root", open);
+            _logger.LogWarning("anyone who can connect to {Address} can run any program as root", open);
         }
     }
 

@@ -11,25 +11,25 @@ internal static class StandaloneFlags
 {
     private static readonly Option<bool> Standalone = new("--standalone")
     {
-        Description = "Make several Docker Engines look like one, as the first Docker Swarm did. Needs -H. This program is then no node",
+        Description = "Present several Docker Engines as one, like classic Docker Swarm, instead of running a cluster node. Requires -H",
     };
 
     private static readonly Option<string[]> Engines = new("--host", "-H")
     {
-        Description = "Addresses of Docker Engines for --standalone, such as tcp://node1:2375,tcp://node2:2375. Can be repeated",
+        Description = "Docker Engine addresses for --standalone, such as tcp://node1:2375,tcp://node2:2375. Can be repeated",
         HelpName = "engines",
         AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<string> Strategy = new("--strategy")
     {
-        Description = "How --standalone selects the engine of a container: spread (default), binpack or random",
+        Description = "Container placement strategy for --standalone: spread (default), binpack or random",
         DefaultValueFactory = static _ => "",
     };
 
     private static readonly Option<string> Certificates = new("--engine-certs")
     {
-        Description = "Directory with ca.pem, cert.pem and key.pem for the engines of --standalone. Default: as for the docker command",
+        Description = "Directory with ca.pem, cert.pem and key.pem for the --standalone engines. Default: same as the Docker CLI",
         DefaultValueFactory = static _ => "",
     };
 
@@ -45,7 +45,7 @@ internal static class StandaloneFlags
         if (!parsed.GetValue(Standalone))
         {
             Option? alone = Array.Find(All, o => parsed.GetResult(o) is OptionResult { Implicit: false });
-            return alone is null ? null : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{alone.Name} needs --standalone.");
+            return alone is null ? null : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{alone.Name} requires --standalone.");
         }
 
         Uri[] engines =

@@ -72,7 +72,7 @@ internal sealed class NameLookup
             }
         }
 
-        throw new SocketException((int)SocketError.TimedOut, "the DNS server of the task does not respond");
+        throw new SocketException((int)SocketError.TimedOut, "the task's DNS server is not responding");
     }
 
     private static byte[] CreateQuery(string name, DnsRecordType type)

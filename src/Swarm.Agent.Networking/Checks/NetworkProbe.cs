@@ -105,7 +105,7 @@ internal sealed class NetworkProbe : IDisposable
 
         if (path.LargestPacket < path.LinkMtu)
         {
-            return new NetworkCheckResult(check, largest, $"packets of more than {largest} bytes are lost");
+            return new NetworkCheckResult(check, largest, $"packets larger than {largest} bytes are dropped");
         }
 
         return new NetworkCheckResult(check, largest, "");

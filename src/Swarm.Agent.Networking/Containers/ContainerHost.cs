@@ -76,7 +76,8 @@ internal sealed class ContainerHost(
     public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken) =>
         WorkingPlugin?.GetNetworksAsync(task, cancellationToken)
         ?? throw new TaskControllerException(
-            $"this node cannot connect containers to networks of the cluster: {_startError ?? "the option NodeNetworksOptions.HasDockerPlugin is false"}"
+            "this node cannot connect containers to cluster networks: "
+                + $"{_startError ?? "NodeNetworksOptions.HasDockerPlugin is false"}"
         );
 
     /// <summary>Removes the endpoints of a task.</summary>
@@ -101,8 +102,8 @@ internal sealed class ContainerHost(
 
         throw new TaskControllerException(
             TaskControllerErrorKind.Temporary,
-            $"the managers have not sent the network {networkId} to this node within {options.MaxNetworkWait.TotalSeconds:0.###} s. "
-                + "The node tries again."
+            $"the managers did not send network {networkId} to this node within {options.MaxNetworkWait.TotalSeconds:0.###} s. The "
+                + "node will retry."
         );
     }
 
@@ -119,8 +120,8 @@ internal sealed class ContainerHost(
         {
             await DisconnectAsync(endpoint.Id, cancellationToken);
             string reason = report.Failures.Select(static f => f.Message).Concat(state.Problems).FirstOrDefault()
-                ?? "the node does not know its networks yet";
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"cannot create the link of a container: {reason}");
+                ?? "the node has not received its network configuration yet";
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"cannot create the container's network interface: {reason}");
         }
     }
 

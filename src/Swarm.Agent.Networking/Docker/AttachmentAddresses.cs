@@ -118,8 +118,9 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
 
     private static string ReasonOfTimeout(string? taskId) =>
         taskId is null
-            ? "no manager of the cluster responds. Check the managers with 'swarmctl node ls', and start the container again."
-            : "the managers have not assigned an address in time. Perhaps the network has no free address, or the address of --ip is in use: "
+            ? "no manager is responding. Check the managers with 'swarmctl node ls', then start the container again."
+            : "timed out waiting for the managers to assign an address. The network may have no free addresses, or the --ip address "
+                + "may be in use: "
                 + "check the network with 'swarmctl network inspect'.";
 
     private async Task<NetworkTask> WaitForAddressAsync(string taskId, string networkId, CancellationToken stop)

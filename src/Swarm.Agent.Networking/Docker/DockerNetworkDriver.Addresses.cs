@@ -30,19 +30,19 @@ internal sealed partial class DockerNetworkDriver
     {
         if (request.GetOption(NetworkOption) is not { Length: > 0 } network)
         {
-            return Fail($"the driver {name} only accepts networks of the cluster. Create the network with 'swarmctl network create'.");
+            return Fail($"the driver {name} only supports cluster networks. Create the network with 'swarmctl network create'.");
         }
 
         return IPNetwork.TryParse(request.Pool, out IPNetwork pool)
             ? Respond(new PluginResponse { PoolId = $"{network}/{pool}", Pool = pool.ToString() })
-            : Fail("containers of users can only join networks with IPv4 addresses, because this Docker Engine always needs an IPv4 range");
+            : Fail("standalone containers can only join networks with IPv4 addresses because this Docker Engine requires an IPv4 range");
     }
 
     private DriverStep RequestAddress(PluginRequest request, IReadOnlyList<NetworkTask> tasks)
     {
         if (ParsePool(request.PoolId) is not (string network, IPNetwork pool))
         {
-            return Fail($"the address range '{request.PoolId}' is unknown");
+            return Fail($"unknown address range '{request.PoolId}'");
         }
 
         IPAddress? address = IPAddress.TryParse(request.Address, out IPAddress? requested) ? requested : null;

@@ -112,7 +112,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     {
         if (request is not { NetworkId.Length: > 0 } || request.GetOption(GenericOptions, NetworkOption) is not { Length: > 0 } id)
         {
-            return Fail($"the driver {name} only accepts networks of the cluster. Create the network with 'swarmctl network create'.");
+            return Fail($"the driver {name} only supports cluster networks. Create the network with 'swarmctl network create'.");
         }
 
         state.Networks[request.NetworkId] = id;
@@ -137,7 +137,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         string? network = state.Networks.GetValueOrDefault(request.NetworkId ?? "") ?? FindNetwork(requestedAddresses, tasks);
         if (!DriverEndpoint.IsId(request.EndpointId) || network is null)
         {
-            return Fail("the network or the id of the endpoint is unknown");
+            return Fail("unknown network or endpoint ID");
         }
 
         // On an IPv6-only network, the engine may add an address that the managers did not assign.
@@ -145,7 +145,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         if (addresses.Length == 0 || FindHolder(network, addresses[0], tasks) is not { } holder)
         {
             return Fail(
-                "only tasks of the cluster can join this network. For other containers, create a network with the option --attachable."
+                "only cluster tasks can join this network. For standalone containers, create a network with --attachable."
             );
         }
 
@@ -154,8 +154,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
             if (FindHolder(network, address, tasks) is { IsAttachment: false } owner && owner.TaskId != request.GetOption(TaskOption))
             {
                 return Fail(
-                    $"the address {address} belongs to task {owner.TaskId} of the cluster. Select another address, in a network that was "
-                        + "created with the option --attachable."
+                    $"address {address} is in use by task {owner.TaskId}. Choose another address, on a network created with --attachable."
                 );
             }
         }
@@ -164,7 +163,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         string requested = request.Interface?.MacAddress ?? "";
         if (requested.Length > 0 && !requested.Equals(link, StringComparison.OrdinalIgnoreCase))
         {
-            return Fail("containers in networks of the cluster cannot select their MAC address. Remove the option --mac-address.");
+            return Fail("containers on cluster networks cannot set their MAC address. Remove the --mac-address option.");
         }
 
         // A killed engine leaves stale endpoints behind, so replace any that have the same address.
@@ -194,7 +193,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     {
         if (!state.Endpoints.TryGetValue(request.EndpointId ?? "", out DriverEndpoint? endpoint))
         {
-            return Fail("the node does not know this container any longer. Start the container again.");
+            return Fail("the node no longer has a record of this container. Start the container again.");
         }
 
         // The executor configures DNS for tasks, while other containers use the engine's servers. A container cannot have two routes to one

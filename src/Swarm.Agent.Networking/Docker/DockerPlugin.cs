@@ -57,18 +57,18 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         try
         {
             _phase = isUsed
-                ? throw new IOException("another node uses it")
+                ? throw new IOException("it is in use by another node")
                 : new Phase.Listening(await PluginServer.StartAsync(socket, HandleAsync, cancellationToken));
             DockerPluginLog.PluginStarted(logger, socket);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException)
         {
             string reason =
-                $"containers cannot join the networks of the cluster, because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
+                $"containers cannot join cluster networks because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
                 + (
                     isUsed
-                        ? "Use another path for the state directory."
-                        : "Run the node as root, and set the folder in which the Docker Engine searches for plugins."
+                        ? "Use a different state directory."
+                        : "Run the node as root, and set the Docker Engine's plugin directory."
                 );
             _phase = new Phase.Failed(reason);
             DockerPluginLog.PluginNotStarted(logger, reason);
@@ -100,7 +100,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             {
                 throw _phase is Phase.Failed failed
                     ? new TaskControllerException(TaskControllerErrorKind.Fatal, failed.Reason)
-                    : new TaskControllerException(TaskControllerErrorKind.Temporary, "the networks of the node have not started yet");
+                    : new TaskControllerException(TaskControllerErrorKind.Temporary, "networking has not started on this node yet");
             }
 
             // Wait for a stable load balancer address. It becomes the container's DNS server, which the engine cannot change later.
@@ -190,7 +190,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         }
         catch (Exception e) when (e is TaskControllerException or OperationCanceledException)
         {
-            string reason = e is OperationCanceledException ? "the Docker Engine or this node has ended the request" : e.Message;
+            string reason = e is OperationCanceledException ? "the request was canceled by the Docker Engine or this node" : e.Message;
             DockerPluginLog.RequestFailed(logger, method, reason);
             return PluginResponse.Fail(reason);
         }
@@ -257,7 +257,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         if (first is null)
         {
             _attachments.Release(task.Id);
-            throw new TaskControllerException($"the managers assigned no address in {attach.Pool}");
+            throw new TaskControllerException($"the managers did not assign an address in {attach.Pool}");
         }
 
         lock (_lock)

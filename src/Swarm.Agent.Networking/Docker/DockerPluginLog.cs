@@ -9,7 +9,7 @@ internal static partial class DockerPluginLog
     [LoggerMessage(
         EventId = 950,
         Level = LogLevel.Information,
-        Message = "Containers of a Docker Engine on this machine can join the networks of the cluster. The engine uses the plugin {Socket}."
+        Message = "Docker containers on this machine can join cluster networks through the plugin at {Socket}."
     )]
     public static partial void PluginStarted(ILogger logger, string socket);
 
@@ -19,31 +19,31 @@ internal static partial class DockerPluginLog
     [LoggerMessage(
         EventId = 952,
         Level = LogLevel.Warning,
-        Message = "Cannot read {File}: {Reason}. Running containers lose their connections to networks of the cluster. Start them again."
+        Message = "Cannot read {File}: {Reason}. Running containers will be disconnected from cluster networks. Restart them."
     )]
     public static partial void StateNotRead(ILogger logger, string file, string reason);
 
     [LoggerMessage(
         EventId = 953,
         Level = LogLevel.Warning,
-        Message = "Cannot write {File}: {Reason}. If this program restarts now, new containers lose their connections to networks."
+        Message = "Cannot write {File}: {Reason}. If this process restarts now, new containers will be disconnected from their networks."
     )]
     public static partial void StateNotWritten(ILogger logger, string file, string reason);
 
     [LoggerMessage(
         EventId = 954,
         Level = LogLevel.Warning,
-        Message = "Cannot return the addresses of the removed container with task {TaskId} to the managers: {Reason}. The node tries again."
+        Message = "Failed to release the addresses of a removed container (task {TaskId}): {Reason}. The node will retry."
     )]
     public static partial void AddressNotReturned(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 955, Level = LogLevel.Warning, Message = "The request {Method} of the Docker Engine failed: {Reason}")]
+    [LoggerMessage(EventId = 955, Level = LogLevel.Warning, Message = "Docker Engine request {Method} failed: {Reason}")]
     public static partial void RequestFailed(ILogger logger, string method, string reason);
 
     [LoggerMessage(
         EventId = 956,
         Level = LogLevel.Warning,
-        Message = "Cannot write to {Folder}: {Reason}. A Docker Engine that starts before this node waits 15 s for each container."
+        Message = "Cannot write to {Folder}: {Reason}. A Docker Engine that starts before this node will wait 15 s for each container."
     )]
     public static partial void AbsenceNotDescribed(ILogger logger, string folder, string reason);
 }

@@ -27,7 +27,7 @@ internal static class PluginFolder
         var text = new JsonObject
         {
             ["Name"] = name,
-            ["Addr"] = $": the node with the driver {name} does not run. Start swarmd",
+            ["Addr"] = $": the node with the driver {name} is not running. Start swarmd",
             [DirectoryField] = Path.GetFullPath(directory),
         };
         Directory.CreateDirectory(folder);

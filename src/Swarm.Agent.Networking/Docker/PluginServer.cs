@@ -86,11 +86,11 @@ internal sealed class PluginServer : IAsyncDisposable
         catch (JsonException e)
         {
             context.Response.StatusCode = StatusCodes.Status400BadRequest;
-            response = PluginResponse.Fail($"the request is invalid: {e.Message}");
+            response = PluginResponse.Fail($"invalid request: {e.Message}");
         }
 
         byte[] body = JsonSerializer.SerializeToUtf8Bytes(
-            response ?? PluginResponse.Fail("the method does not exist"),
+            response ?? PluginResponse.Fail("unknown method"),
             PluginJson.Default.PluginResponse
         );
         context.Response.ContentType = ContentType;

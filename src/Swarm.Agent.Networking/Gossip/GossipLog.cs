@@ -10,7 +10,7 @@ internal static partial class GossipLog
         EventId = 970,
         EventName = "EnginesJoined",
         Level = LogLevel.Information,
-        Message = "this node exchanges the endpoints of its networks with Docker Engines, as {Name} at {Address}"
+        Message = "this node is exchanging network endpoints with Docker Engines as {Name} at {Address}"
     )]
     public static partial void Joined(ILogger logger, string name, string address);
 
@@ -18,8 +18,8 @@ internal static partial class GossipLog
         EventId = 971,
         EventName = "EnginesPortInUse",
         Level = LogLevel.Warning,
-        Message = "cannot open port {Port} to exchange endpoints with Docker Engines: {Reason}. If a Docker Engine on this machine is also a worker "
-            + "of the cluster, set DockerGossipOptions.IsEnabled to false. This node tries again every 5 s"
+        Message = "cannot open port {Port} to exchange endpoints with Docker Engines: {Reason}. If a Docker Engine on this machine is "
+            + "also a worker in the cluster, set DockerGossipOptions.IsEnabled to false. Retrying every 5 s"
     )]
     public static partial void PortNotOpened(ILogger logger, int port, string reason);
 
@@ -27,7 +27,7 @@ internal static partial class GossipLog
         EventId = 972,
         EventName = "EnginesNameReplaced",
         Level = LogLevel.Information,
-        Message = "Docker Engines know the name {Name} with another address. This node continues with a new name"
+        Message = "the gossip name {Name} is registered with another address. This node will continue under a new name"
     )]
     public static partial void NameReplaced(ILogger logger, string name);
 
@@ -35,7 +35,8 @@ internal static partial class GossipLog
         EventId = 973,
         EventName = "EnginesNameNotSaved",
         Level = LogLevel.Warning,
-        Message = "cannot store the name of this node for Docker Engines: {Reason}. After a restart, they remove its endpoints for some seconds"
+        Message = "failed to save this node's gossip name: {Reason}. After a restart, Docker Engines will drop its endpoints for "
+            + "a few seconds"
     )]
     public static partial void NameNotStored(ILogger logger, string reason);
 }

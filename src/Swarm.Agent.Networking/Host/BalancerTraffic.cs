@@ -58,7 +58,7 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
         if (state.IsKernelUnknown)
         {
             _closed = null;
-            return services.Count == 0 ? [] : throw new IOException("the node does not know its networks yet");
+            return services.Count == 0 ? [] : throw new IOException("the node has not received its network configuration yet");
         }
 
         if (_closed?.SetEquals(closed) != true)

@@ -37,7 +37,7 @@ internal sealed class HostSupport : IDisposable
     {
         if (!OperatingSystem.IsLinux())
         {
-            return Missing("networks need Linux.");
+            return Missing("networking requires Linux.");
         }
 
         try
@@ -57,9 +57,9 @@ internal sealed class HostSupport : IDisposable
         {
             range.Dispose();
             return Missing(
-                "another node on this machine already connects tasks to networks. One such node is sufficient: start the others with "
-                    + "'swarmd --networks off'. In your own program, a second such node needs another value of NodeNetworksOptions.Uplinks, and a "
-                    + "cluster with another data path port.",
+                "another node on this machine already connects tasks to networks. Only one is needed: start the others with "
+                    + "'swarmd --networks off'. In your own application, a second such node needs a different NodeNetworksOptions.Uplinks "
+                    + "value and a cluster with a different data path port.",
                 own
             );
         }
@@ -103,15 +103,15 @@ internal sealed class HostSupport : IDisposable
     {
         if (!isRoot)
         {
-            return "the program does not run as root. Start it as root.";
+            return "the process is not running as root. Start it as root.";
         }
 
         if (error.Errno == NotPermitted)
         {
-            return "the program has no permission to change networks. In a container, it needs the capabilities NET_ADMIN and SYS_ADMIN.";
+            return "the process is not permitted to configure networks. In a container, it needs the NET_ADMIN and SYS_ADMIN capabilities.";
         }
 
-        return $"the kernel has no network namespaces or no VXLAN ({error.Message}). On most systems, 'modprobe vxlan' enables it.";
+        return $"the kernel lacks support for network namespaces or VXLAN ({error.Message}). On most systems, 'modprobe vxlan' enables it.";
     }
 
     /// <summary>

@@ -62,7 +62,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         mailboxes.UnhandledException += (_, e) =>
         {
             NetworksLog.GossipFailed(logger, e.Exception);
-            _gossipFailures = [$"unexpected error in the gossip with Docker Engines: {e.Exception.Message}"];
+            _gossipFailures = [$"unexpected error in Docker Engine gossip: {e.Exception.Message}"];
         };
         _engines = ForeignEndpoints.Create(options.DockerGossip, options.StateDirectory, OnEnginesChanged, mailboxes, loggers);
         Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
@@ -109,7 +109,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         string? failure = _worker.FirstNetworkFailure ?? _state.Problems.Concat(_gossipFailures).FirstOrDefault();
         if (failure is not null)
         {
-            engine.Labels[NetworkDrivers.ProblemLabel] = $"the networks of the node do not work completely: {failure.TrimEnd('.')}";
+            engine.Labels[NetworkDrivers.ProblemLabel] = $"the node's networking is degraded: {failure.TrimEnd('.')}";
         }
 
         if (_engines is not null)

@@ -10,7 +10,7 @@ internal static partial class NetworksLog
         EventId = 900,
         EventName = "NetworksUnavailable",
         Level = LogLevel.Information,
-        Message = "This node cannot connect tasks to networks of the cluster. All other tasks can run. Reason: {Reason}"
+        Message = "This node cannot connect tasks to cluster networks. Tasks that don't use them can still run. Reason: {Reason}"
     )]
     public static partial void Unavailable(ILogger logger, string reason);
 
@@ -18,7 +18,7 @@ internal static partial class NetworksLog
         EventId = 901,
         EventName = "NetworksReady",
         Level = LogLevel.Debug,
-        Message = "This node connects tasks to networks. Connections are balanced by {Balancer}."
+        Message = "Networking is ready on this node. Connections are load balanced by {Balancer}."
     )]
     public static partial void Ready(ILogger logger, string balancer);
 
@@ -26,7 +26,7 @@ internal static partial class NetworksLog
         EventId = 902,
         EventName = "NetworksApplied",
         Level = LogLevel.Debug,
-        Message = "Applied {Changes} changes of the networks"
+        Message = "Applied {Changes} network changes"
     )]
     public static partial void Applied(ILogger logger, int changes);
 
@@ -34,7 +34,7 @@ internal static partial class NetworksLog
         EventId = 903,
         EventName = "NetworkChangeFailed",
         Level = LogLevel.Warning,
-        Message = "A part of the networks of this node does not work. The node tries again. Reason: {Reason}"
+        Message = "Part of this node's network configuration failed to apply. The node will retry. Reason: {Reason}"
     )]
     public static partial void Failed(ILogger logger, string reason);
 
@@ -42,7 +42,8 @@ internal static partial class NetworksLog
         EventId = 904,
         EventName = "NetworksRepaired",
         Level = LogLevel.Warning,
-        Message = "Repaired {Changes} differences in the networks of this node, usually after a change by another program. First: {First}"
+        Message = "Repaired {Changes} differences in this node's network configuration, most likely caused by another program. "
+            + "First: {First}"
     )]
     public static partial void Repaired(ILogger logger, int changes, string first);
 
@@ -50,7 +51,7 @@ internal static partial class NetworksLog
         EventId = 905,
         EventName = "NetworksNotApplied",
         Level = LogLevel.Error,
-        Message = "The networks of this node could not be changed. The node tries again"
+        Message = "Failed to update this node's network configuration. The node will retry"
     )]
     public static partial void NotApplied(ILogger logger, Exception error);
 
@@ -61,7 +62,7 @@ internal static partial class NetworksLog
         EventId = 907,
         EventName = "NetworkFilesNotSaved",
         Level = LogLevel.Warning,
-        Message = "Cannot save the networks of this node. After a restart, tasks wait for a manager. Reason: {Reason}"
+        Message = "Failed to save this node's network state. After a restart, tasks will wait for a manager. Reason: {Reason}"
     )]
     public static partial void NotSaved(ILogger logger, string reason);
 
@@ -69,7 +70,7 @@ internal static partial class NetworksLog
         EventId = 908,
         EventName = "NotDrainedInTime",
         Level = LogLevel.Information,
-        Message = "Task {TaskId} stops, although other nodes did not confirm within {Limit} that they send no new connections to it"
+        Message = "Stopping task {TaskId} although other nodes did not confirm within {Limit} that they stopped sending it new connections"
     )]
     public static partial void NotDrained(ILogger logger, string taskId, string limit);
 
@@ -77,7 +78,7 @@ internal static partial class NetworksLog
         EventId = 909,
         EventName = "ContainersNotConnected",
         Level = LogLevel.Warning,
-        Message = "Containers of this node cannot join networks of the cluster: {Reason}"
+        Message = "Containers on this node cannot join cluster networks: {Reason}"
     )]
     public static partial void NoContainers(ILogger logger, string reason);
 
@@ -85,10 +86,10 @@ internal static partial class NetworksLog
         EventId = 910,
         EventName = "FormerNetworksRemoved",
         Level = LogLevel.Warning,
-        Message = "Removed the networks of a former node ({Owner}) from this machine, because this node uses the same addresses"
+        Message = "Removed the networks of a previous node ({Owner}) from this machine because this node uses the same addresses"
     )]
     public static partial void FormerRemoved(ILogger logger, string owner);
 
-    [LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in the gossip with Docker Engines")]
+    [LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in Docker Engine gossip")]
     public static partial void GossipFailed(ILogger logger, Exception error);
 }

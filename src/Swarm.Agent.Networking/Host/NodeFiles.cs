@@ -102,7 +102,7 @@ internal sealed class NodeFiles(string directory)
     private string PathOf(string taskId) =>
         taskId.Length > 0 && taskId.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
             ? Path.Combine(TasksPath, taskId)
-            : throw new IOException($"'{taskId}' is not a valid task id");
+            : throw new IOException($"'{taskId}' is not a valid task ID");
 
     // Treat a corrupt or unreadable file as missing, so that other tasks stay connected. The managers resend the state.
     private static T? Load<T>(string path, MessageParser<T> parser)

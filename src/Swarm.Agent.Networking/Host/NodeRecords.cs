@@ -139,8 +139,8 @@ internal sealed class NodeRecords(NodeNetworksOptions options, NodeState state, 
             if (state.HasNetworks && state.Address is { } address && !_links.Has(address))
             {
                 problems.Add(
-                    $"tasks of other nodes cannot reach this node: this machine does not have the address {address}. Set its own address for "
-                        + "traffic between tasks with --data-path-addr."
+                    $"tasks on other nodes cannot reach this node: this machine does not have the address {address}. Set --data-path-addr "
+                        + "to one of its addresses."
                 );
             }
 

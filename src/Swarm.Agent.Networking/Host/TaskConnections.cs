@@ -61,7 +61,7 @@ internal sealed class TaskConnections(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"cannot create the network of the task: {e.Message}", e);
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"cannot set up the task's network: {e.Message}", e);
         }
 
         state.Add(local);
@@ -71,10 +71,10 @@ internal sealed class TaskConnections(
             string name = task.Networks.First(n => n.Network?.Id == missing).Network.Spec?.Annotations?.Name ?? missing;
             string reason = state.FindProblem(missing)
                 ?? report.Failures.Select(static f => f.Message).FirstOrDefault()
-                ?? "the node does not know its networks yet";
+                ?? "the node has not received its network configuration yet";
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                $"the task is not connected to the network {name}: {reason}"
+                $"the task is not connected to network {name}: {reason}"
             );
         }
 

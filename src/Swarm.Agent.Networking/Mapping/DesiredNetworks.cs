@@ -75,7 +75,7 @@ internal sealed class DesiredNetworks
         {
             if (FindProblem(input, settings, numbers) is { } problem)
             {
-                problems.Add($"this node cannot connect tasks to the network {input.Name}: {problem}.");
+                problems.Add($"this node cannot connect tasks to network {input.Name}: {problem}.");
                 _omitted[input.Network.Id] = problems[^1];
                 continue;
             }
@@ -89,8 +89,8 @@ internal sealed class DesiredNetworks
             }
 
             problems.Add(
-                $"tasks in the network {input.Name} cannot reach the outside, and its ports are not published: the range {settings.Uplinks} for "
-                    + "links is too small. Use a larger range in NodeNetworksOptions.Uplinks."
+                $"tasks on network {input.Name} have no external connectivity, and its ports are not published: the uplink range "
+                    + $"{settings.Uplinks} is too small. Use a larger range in NodeNetworksOptions.Uplinks."
             );
             networks.Add(
                 network with
@@ -107,10 +107,10 @@ internal sealed class DesiredNetworks
     private static string? FindProblem(NetworkMapping input, NodeSettings settings, HashSet<uint> numbers) =>
         input.Network.GetVxlanId() switch
         {
-            0 => "the managers have not assigned a VXLAN number to it",
+            0 => "the managers have not assigned it a VXLAN ID",
             _ when input.Network.GetOption(NetworkObjects.EncryptedOption) is not null && settings.Keys.Count == 0 =>
                 "it is encrypted, but the managers have not sent keys for it",
-            var number => numbers.Add(number) ? null : $"another network also has the VXLAN number {number}",
+            var number => numbers.Add(number) ? null : $"another network already uses VXLAN ID {number}",
         };
 
     private static Dictionary<string, IPAddress> GetHosts(NetworkContent content, NodeSettings settings, List<string> problems)
@@ -125,8 +125,8 @@ internal sealed class DesiredNetworks
             )
             {
                 problems.Add(
-                    $"the tasks of node {host.Id} cannot be reached from this node: its address for traffic between tasks is {host.Address}, and "
-                        + $"the address of this node is {settings.Address}. Set the addresses with --data-path-addr."
+                    $"tasks on node {host.Id} are unreachable from this node: its data path address is {host.Address}, but this node's is "
+                        + $"{settings.Address}. Set the addresses with --data-path-addr."
                 );
             }
             else if (!address.Equals(settings.Address))

@@ -67,12 +67,13 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
         string text = $"{port.PublishedPort}/{protocol.ToString().ToLowerInvariant()}";
         if (hostAddress.Length > 0 && !IPAddress.TryParse(hostAddress, out address))
         {
-            problems.Add($"port {text} is not published: '{hostAddress}' is not an IP address. Correct the port of the service {service}.");
+            problems.Add($"port {text} is not published: '{hostAddress}' is not an IP address. Correct the port on service {service}.");
         }
         else if (!_ports.Add((protocol, port.PublishedPort)))
         {
             problems.Add(
-                $"port {text} is not published for {service}: another service or task of this node already uses it. Publish another port."
+                $"port {text} is not published for {service}: it is in use by another service or task on this node. Publish a "
+                    + "different port."
             );
         }
         else

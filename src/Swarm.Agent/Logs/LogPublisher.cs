@@ -173,7 +173,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         EventId = 102,
         EventName = "OutputNotRead",
         Level = LogLevel.Warning,
-        Message = "Cannot read the output of task {TaskId}: {Reason}"
+        Message = "Failed to read the output of task {TaskId}: {Reason}"
     )]
     private static partial void LogReadFailed(ILogger logger, string taskId, string reason);
 
@@ -181,7 +181,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         EventId = 103,
         EventName = "SubscriptionEnded",
         Level = LogLevel.Information,
-        Message = "Log subscription {SubscriptionId} ended early: {Reason}"
+        Message = "Log subscription {SubscriptionId} closed prematurely: {Reason}"
     )]
     private static partial void LogSendFailed(ILogger logger, string subscriptionId, string reason);
 

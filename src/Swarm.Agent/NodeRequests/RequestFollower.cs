@@ -88,7 +88,7 @@ internal sealed partial class RequestFollower(
         EventId = 140,
         EventName = "RequestsInterrupted",
         Level = LogLevel.Information,
-        Message = "The stream with the requests of clients ended. The node opens it again: {Reason}"
+        Message = "The client request stream was interrupted and will be reopened: {Reason}"
     )]
     private static partial void LogInterrupted(ILogger logger, string reason);
 }

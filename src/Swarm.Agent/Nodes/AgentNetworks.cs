@@ -68,13 +68,13 @@ internal sealed partial class AgentNetworks
         LimitedWait.ForAllAsync([RemoveUnknownAsync(knownTaskIds, stopping)], _timeout, _mailbox.Time);
 
     internal void NodeChanged(Node node) =>
-        Change("apply the settings of the node", (networks, token) => networks.ConfigureAsync(node, token));
+        Change("apply the node's settings", (networks, token) => networks.ConfigureAsync(node, token));
 
     internal void KeysChanged(IReadOnlyList<EncryptionKey> keys) =>
         Change("apply the network keys", (networks, token) => networks.SetKeysAsync(keys, token));
 
     internal void ManagersChanged(IReadOnlyList<WeightedPeer> managers) =>
-        Change("apply the list of managers", (networks, token) =>
+        Change("apply the manager list", (networks, token) =>
             networks.SetManagersAsync(
                 [.. managers.Where(static m => m.Peer is { Addr.Length: > 0 }).Select(static m => m.Peer.Addr)],
                 token
@@ -102,7 +102,7 @@ internal sealed partial class AgentNetworks
             async (networks, token) => _last = await networks.DescribeAsync(token),
             _timeout
         );
-        Problem = problem.Length == 0 ? "" : $"the networks of the node do not work: {problem}";
+        Problem = problem.Length == 0 ? "" : $"the node's networking is not working: {problem}";
         return _last;
     }
 
@@ -110,7 +110,7 @@ internal sealed partial class AgentNetworks
     {
         _reconciling++;
         await CallAsync(
-            "remove connections of old tasks",
+            "remove the network attachments of old tasks",
             (networks, _) => networks.ReconcileAsync(knownTaskIds, stopping),
             Timeout.InfiniteTimeSpan
         );
@@ -133,7 +133,7 @@ internal sealed partial class AgentNetworks
         if (!connection.Closed.IsCancellationRequested)
         {
             await CallAsync(
-                "read the content of the networks",
+                "watch for network updates",
                 (networks, _) => FollowAsync(networks, connection),
                 Timeout.InfiniteTimeSpan
             );
@@ -160,7 +160,7 @@ internal sealed partial class AgentNetworks
         EventId = 118,
         EventName = "NetworksFailed",
         Level = LogLevel.Warning,
-        Message = "The networks of this node could not {What}: {Reason}"
+        Message = "Node networking could not {What}: {Reason}"
     )]
     private static partial void LogFailed(ILogger logger, string what, string reason);
 }

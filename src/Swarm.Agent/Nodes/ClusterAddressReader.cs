@@ -40,7 +40,7 @@ internal sealed class ClusterAddressReader(Mailbox mailbox, TimeSpan timeout)
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"{Problem}: the manager did not answer", e);
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"{Problem}: the manager did not respond", e);
         }
     }
 }

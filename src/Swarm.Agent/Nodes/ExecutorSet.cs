@@ -189,11 +189,11 @@ internal sealed partial class ExecutorSet(
         if (problem.Length == 0 && Array.Find(_entries, static entry => entry.Problem is { Length: > 0 }) is { } failed)
         {
             // Reporting a problem makes the scheduler prefer other nodes. If there are none, tasks wait here and show the reason.
-            problem = $"the executor '{failed.Name}' does not work: {failed.Problem}";
+            problem = $"the executor '{failed.Name}' is not working: {failed.Problem}";
         }
         else if (problem.Length == 0 && _reconciling.Min is { } busy)
         {
-            problem = $"the executor '{busy}' has not yet removed the leftovers of old tasks";
+            problem = $"the executor '{busy}' has not finished cleaning up old tasks";
         }
 
         if (problem.Length > 0)
@@ -212,7 +212,7 @@ internal sealed partial class ExecutorSet(
         _reconciling.Add(entry.Name);
         using var guard = new CancellationGuard(e => LogFailed(logger, entry.Name, "cancel its cleanup", e.Message), stopping);
         string error = await entry.Calls.CallAsync(
-            "remove leftovers of old tasks",
+            "clean up old tasks",
             (executor, _) => executor.ReconcileAsync(knownTaskIds, guard.Token),
             Timeout.InfiniteTimeSpan
         );
@@ -265,7 +265,7 @@ internal sealed partial class ExecutorSet(
         public LatestValue<string> Describing =>
             field ??= new(async () =>
                 await calls.CallAsync(
-                    "describe its part of the node",
+                    "describe the node",
                     async (executor, token) =>
                         Description = await executor.DescribeAsync(token)
                             ?? throw new InvalidOperationException("DescribeAsync returned null"),

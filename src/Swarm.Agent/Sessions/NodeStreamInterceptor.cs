@@ -126,7 +126,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
             catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
             {
                 _isUnsupported = true;
-                End(new RpcException(new Status(StatusCode.Unavailable, "the leader has no shared stream, so each call gets its own")));
+                End(new RpcException(new Status(StatusCode.Unavailable, "the leader does not support a shared stream")));
             }
             catch (Exception e)
             {
@@ -136,7 +136,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
 
         public void Dispose()
         {
-            End(new RpcException(new Status(StatusCode.Unavailable, "the other call on the shared stream has ended")));
+            End(new RpcException(new Status(StatusCode.Unavailable, "the other call on the shared stream was closed")));
             _call.Dispose();
         }
 

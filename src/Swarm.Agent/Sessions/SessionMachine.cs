@@ -149,7 +149,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (_responseDeadline <= now)
         {
             SessionPart part = SessionPart.Session;
-            string what = _phase == Phase.Describing ? "an executor did not describe its part of the node" : "the manager did not respond";
+            string what = _phase == Phase.Describing ? "an executor did not describe the node" : "the manager did not respond";
             FailAttempt(part, StatusCode.DeadlineExceeded, $"{what} within {options.RpcTimeout.TotalSeconds:0.###} s", now);
         }
 
@@ -407,8 +407,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private static string Name(SessionPart part) =>
         part switch
         {
-            SessionPart.Assignments => "stream of assignments",
-            SessionPart.Subscriptions => "stream of log subscriptions",
+            SessionPart.Assignments => "assignment stream",
+            SessionPart.Subscriptions => "log subscription stream",
             _ => "session",
         };
 

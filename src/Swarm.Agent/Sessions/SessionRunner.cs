@@ -344,7 +344,7 @@ internal sealed partial class SessionRunner
         EventId = 105,
         EventName = "SessionOpened",
         Level = LogLevel.Debug,
-        Message = "Session {SessionId} is open with manager {Manager}"
+        Message = "Session {SessionId} opened with manager {Manager}"
     )]
     private static partial void LogOpened(ILogger logger, string sessionId, string manager);
 
@@ -363,7 +363,7 @@ internal sealed partial class SessionRunner
         EventId = 116,
         EventName = "NotAnnounced",
         Level = LogLevel.Information,
-        Message = "Cannot announce to the manager that this node stops: {Reason}"
+        Message = "Failed to notify the manager that this node is stopping: {Reason}"
     )]
     private static partial void LogNotAnnounced(ILogger logger, string reason);
 }

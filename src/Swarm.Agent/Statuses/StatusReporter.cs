@@ -195,7 +195,7 @@ internal sealed partial class StatusReporter
         EventId = 110,
         EventName = "StatusesNotSent",
         Level = LogLevel.Information,
-        Message = "The manager did not receive task statuses. The agent sends them again: {Reason}"
+        Message = "Failed to report task statuses to the manager and will retry: {Reason}"
     )]
     private static partial void LogFailed(ILogger logger, string reason);
 }

@@ -24,7 +24,7 @@ internal static class AgentMeter
         Meter.CreateHistogram(
             "swarm.agent.operation.duration",
             "s",
-            "Time that an executor needed for an operation of a task",
+            "Duration of an executor's task operation",
             null,
             Durations
         );

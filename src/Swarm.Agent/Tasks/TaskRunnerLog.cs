@@ -19,7 +19,7 @@ internal static partial class TaskRunnerLog
         EventId = 112,
         EventName = "ChangeNotTaken",
         Level = LogLevel.Warning,
-        Message = "Cannot update task {TaskId} to its changed definition: {Reason}"
+        Message = "Failed to apply the updated definition of task {TaskId}: {Reason}"
     )]
     public static partial void UpdateFailed(ILogger logger, string taskId, string reason);
 
@@ -35,7 +35,7 @@ internal static partial class TaskRunnerLog
         EventId = 114,
         EventName = "FactsNotRead",
         Level = LogLevel.Warning,
-        Message = "Cannot read the ports and the process of task {TaskId}: {Reason}"
+        Message = "Failed to read the port and process status of task {TaskId}: {Reason}"
     )]
     public static partial void StatusReadFailed(ILogger logger, string taskId, string reason);
 
@@ -43,7 +43,7 @@ internal static partial class TaskRunnerLog
         EventId = 117,
         EventName = "NotStopped",
         Level = LogLevel.Warning,
-        Message = "Task {TaskId} cannot be stopped: {Reason}"
+        Message = "Failed to stop task {TaskId}: {Reason}"
     )]
     public static partial void NotStopped(ILogger logger, string taskId, string reason);
 
@@ -51,7 +51,7 @@ internal static partial class TaskRunnerLog
         EventId = 119,
         EventName = "NotDrained",
         Level = LogLevel.Warning,
-        Message = "Task {TaskId} stops, although other nodes may still send connections to it: {Reason}"
+        Message = "Stopping task {TaskId} even though other nodes may still send connections to it: {Reason}"
     )]
     public static partial void DrainFailed(ILogger logger, string taskId, string reason);
 
@@ -59,7 +59,7 @@ internal static partial class TaskRunnerLog
         EventId = 120,
         EventName = "NotReleased",
         Level = LogLevel.Warning,
-        Message = "Cannot remove the network connections of task {TaskId} yet: {Reason}"
+        Message = "Cannot remove the network attachments of task {TaskId} yet: {Reason}"
     )]
     public static partial void ReleaseFailed(ILogger logger, string taskId, string reason);
 

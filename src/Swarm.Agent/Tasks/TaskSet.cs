@@ -361,8 +361,8 @@ internal sealed partial class TaskSet
         if (Problem.Length == 0)
         {
             Problem =
-                $"this node still has tasks for the runtime '{name}', but was started without this executor. "
-                + "Start it with the executor, or let it leave the cluster";
+                $"this node still has tasks for runtime '{name}' but was started without that executor. Restart it with the executor, "
+                    + "or have it leave the cluster";
             LogMissingExecutor(_logger, Problem);
         }
 
@@ -398,7 +398,7 @@ internal sealed partial class TaskSet
             string has = string.Join(", ", _executors.Select(static executor => executor.Name));
             rejection =
                 name.Length == 0
-                    ? "the task specifies no runtime"
+                    ? "the task does not specify a runtime"
                     : $"this node has no executor for the runtime '{name}' (available: {(has.Length == 0 ? "none" : has)})";
         }
         catch (Exception e)
@@ -447,12 +447,12 @@ internal sealed partial class TaskSet
         EventId = 121,
         EventName = "TaskAbandoned",
         Level = LogLevel.Warning,
-        Message = "The node stops without the end of task {TaskId}, because its executor does not respond. "
-            + "After the next start, the node continues or removes the task. {Reason}"
+        Message = "The node is stopping without waiting for task {TaskId} because its executor is not responding. "
+            + "The task will be resumed or removed on the next start. {Reason}"
     )]
     private static partial void LogAbandoned(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(EventId = 123, EventName = "ExecutorMissing", Level = LogLevel.Error, Message = "Tasks wait: {Reason}")]
+    [LoggerMessage(EventId = 123, EventName = "ExecutorMissing", Level = LogLevel.Error, Message = "Tasks are waiting: {Reason}")]
     private static partial void LogMissingExecutor(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 115, EventName = "TaskRefused", Level = LogLevel.Warning, Message = "Task {TaskId} cannot run here: {Reason}")]

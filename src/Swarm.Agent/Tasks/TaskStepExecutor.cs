@@ -64,7 +64,7 @@ internal sealed class TaskStepExecutor(
             TaskStepKind.Release => ReleaseAsync(),
             TaskStepKind.Remove => RemoveAsync(),
             TaskStepKind.Delete => DeleteAsync(),
-            _ => throw new InvalidOperationException($"a step of the kind {step.Kind} needs no call"),
+            _ => throw new InvalidOperationException($"a step of kind {step.Kind} does not require a call"),
         };
 
     /// <summary>Cancels the current step if a change to the task has made it obsolete.</summary>
@@ -178,7 +178,7 @@ internal sealed class TaskStepExecutor(
                 TaskOperation.Wait => WaitAsync,
                 TaskOperation.Shutdown => token => ShutdownAsync(stopDelay, token),
                 TaskOperation.Terminate => token => StopAsync(Controller!.TerminateAsync, token),
-                _ => throw new InvalidOperationException($"operation {operation} is not a call to a controller"),
+                _ => throw new InvalidOperationException($"operation {operation} is not a controller call"),
             },
             operation.ToString()
         );

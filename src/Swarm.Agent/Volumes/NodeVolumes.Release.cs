@@ -115,7 +115,7 @@ internal sealed partial class NodeVolumes
         EventId = 132,
         EventName = "VolumesNotReported",
         Level = LogLevel.Information,
-        Message = "The manager did not receive the report about released volumes. The agent sends it again: {Reason}"
+        Message = "Failed to report released volumes to the manager and will retry: {Reason}"
     )]
     private static partial void LogNotReported(ILogger logger, string reason);
 }

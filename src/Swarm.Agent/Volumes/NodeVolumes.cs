@@ -79,7 +79,7 @@ internal sealed partial class NodeVolumes
         }
         catch (OperationCanceledException)
         {
-            LogRecordNotRead(_logger, $"{_options.VolumeDirectory} does not respond");
+            LogRecordNotRead(_logger, $"{_options.VolumeDirectory} is not responding");
             return [];
         }
     }
@@ -306,7 +306,7 @@ internal sealed partial class NodeVolumes
         EventId = 130,
         EventName = "VolumeFailed",
         Level = LogLevel.Warning,
-        Message = "Cannot {What} volume {VolumeId} on this node: {Reason}"
+        Message = "Failed to {What} volume {VolumeId} on this node: {Reason}"
     )]
     private static partial void LogFailed(ILogger logger, string volumeId, string what, string reason);
 
@@ -314,7 +314,7 @@ internal sealed partial class NodeVolumes
         EventId = 131,
         EventName = "VolumePluginFailed",
         Level = LogLevel.Warning,
-        Message = "Volume plugin {Plugin} does not describe this node, so the node gets no tasks for it: {Reason}"
+        Message = "Volume plugin {Plugin} failed to describe this node, so tasks that use it will not be scheduled here: {Reason}"
     )]
     private static partial void LogNotDescribed(ILogger logger, string plugin, string reason);
 
@@ -322,7 +322,7 @@ internal sealed partial class NodeVolumes
         EventId = 133,
         EventName = "VolumeRecordNotRead",
         Level = LogLevel.Warning,
-        Message = "Cannot read which volumes this node had before. It releases them only when the managers request it: {Reason}"
+        Message = "Failed to read this node's volume records. Those volumes will be released only when the managers request it: {Reason}"
     )]
     private static partial void LogRecordNotRead(ILogger logger, string reason);
 }

@@ -35,7 +35,7 @@ internal static class VolumeRecords
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the node cannot write to {folder}: {e.Message.TrimEnd('.')}. Check the free space and the permissions of this directory.",
+                $"the node cannot write to {folder}: {e.Message.TrimEnd('.')}. Check the directory's free space and permissions.",
                 e
             );
         }
@@ -83,7 +83,7 @@ internal static class VolumeRecords
         }
         catch (InvalidProtocolBufferException e)
         {
-            onError($"{file} is damaged: {e.Message}");
+            onError($"{file} is corrupt: {e.Message}");
             return null;
         }
         catch (Exception e) when (IsDiskError(e))

@@ -60,7 +60,7 @@ internal sealed class ComposeApplication
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the application has no project and no container that a cluster could run"
+                "the application has no projects or containers to deploy"
             );
         }
 

@@ -74,7 +74,7 @@ internal sealed class ComposeVariables
         // Only a manifest expression uniquely identifies a value. Other sources may share a label but differ in value.
         object value = source is IManifestExpressionProvider ? label : source;
         string name = GetName(CreateName(label) + string.Concat(Enumerable.Repeat("_URI", encodings)), value, encodings);
-        string description = encodings == 0 ? label : $"{label}, encoded as a part of a URL";
+        string description = encodings == 0 ? label : $"{label}, URL-encoded";
         _all[name] = new ComposeVariable(name, description, isSecret)
         {
             Source = source,

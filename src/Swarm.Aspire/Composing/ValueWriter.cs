@@ -81,7 +81,8 @@ internal sealed class ValueWriter(
         if (secrets is null)
         {
             Warnings.Add(
-                $"{parameter.Name} is secret, but an argument contains it. Everybody who can read services can see it: use WithEnvironment"
+                $"{parameter.Name} is a secret but is passed as an argument, where anyone who can read services can see it: use "
+                    + "WithEnvironment"
             );
             return variables.Add(parameter.Name, parameter, encodings, isSecret: true);
         }
@@ -152,7 +153,7 @@ internal sealed class ValueWriter(
 
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            $"a value of the application has the unknown format \"{format}\": use uri, or no format"
+            $"an application value has the unknown format \"{format}\": use uri, or no format"
         );
     }
 }

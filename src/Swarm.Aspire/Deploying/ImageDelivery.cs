@@ -60,7 +60,7 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
                     // A transient failure, such as a leader change. The retry skips nodes that already have the image.
                     report.Log(
                         LogLevel.Information,
-                        $"The transfer of the image of {resource.Name} was interrupted, and starts again: {e.Message}"
+                        $"The image transfer for {resource.Name} was interrupted and is being retried: {e.Message}"
                     );
                     await Task.Delay(RetryDelay, TimeProvider.System, cancellationToken);
                 }
@@ -86,7 +86,10 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
             catch (SwarmException e)
             {
                 // The services are already running the new images, so this only wastes disk space.
-                report.Log(LogLevel.Information, $"The old images of {delivered} stay on the nodes until the next deployment: {e.Message}");
+                report.Log(
+                    LogLevel.Information,
+                    $"The old images of {delivered} will remain on the nodes until the next deployment: {e.Message}"
+                );
             }
         }
     }
@@ -120,7 +123,7 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
             ? name
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                nodes == 0 ? "no node of the cluster runs containers" : $"no node has received the image {name}"
+                nodes == 0 ? "no node in the cluster can run containers" : $"no node has received the image {name}"
             );
     }
 
@@ -155,7 +158,10 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
             if (node.Error.Length > 0)
             {
                 failed++;
-                report.Log(LogLevel.Warning, $"Node {node.NodeId} has no image {name}, so it cannot run its tasks: {node.Error}");
+                report.Log(
+                    LogLevel.Warning,
+                    $"Node {node.NodeId} did not receive the image {name}, so it cannot run its tasks: {node.Error}"
+                );
             }
         }
 

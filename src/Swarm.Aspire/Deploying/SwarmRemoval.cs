@@ -36,12 +36,15 @@ internal sealed class SwarmRemoval(SwarmEnvironmentResource environment, Pipelin
         var interaction = context.Services.GetRequiredService<IInteractionService>();
         if (!interaction.IsAvailable)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "nobody can confirm the removal here: add --yes");
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "cannot prompt for confirmation in a non-interactive session: add --yes"
+            );
         }
 
         InteractionResult<bool> answer = await interaction.PromptNotificationAsync(
             "Remove the application",
-            $"This stops and removes all services of {environment.StackName}. Volumes on the nodes stay.",
+            $"This stops and removes all services of {environment.StackName}. Volumes on the nodes are kept.",
             new NotificationInteractionOptions
             {
                 Intent = MessageIntent.Confirmation,

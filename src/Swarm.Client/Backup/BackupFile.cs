@@ -80,8 +80,8 @@ public static class BackupFile
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the backup cannot be restored: the {kind} {ForeignText.Clean(o.Name)} has {o.CalculateSize()} bytes, but a restore can write "
-                    + $"at most {head.MaxObjectBytes}. Make it smaller or remove it, and create a new backup"
+                $"the backup cannot be restored: the {kind} {ForeignText.Clean(o.Name)} is {o.CalculateSize()} bytes, but a restore can "
+                    + $"write at most {head.MaxObjectBytes}. Shrink or remove it, then create a new backup"
             );
         }
     }

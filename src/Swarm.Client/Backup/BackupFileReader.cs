@@ -59,7 +59,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         int size = BinaryPrimitives.ReadInt32LittleEndian(length);
         if (size is < 1 or > BackupFormat.MaxFrameBytes)
         {
-            throw Damaged(at, "a length is invalid");
+            throw Damaged(at, "invalid length");
         }
 
         byte[] associatedData = _last;
@@ -87,7 +87,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         int read = await stream.ReadAtLeastAsync(preamble, preamble.Length, throwOnEndOfStream: false, cancellationToken);
         if (read < 8 || !BackupFormat.HasMagic(preamble))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{name} is not a backup of a cluster");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{name} is not a cluster backup");
         }
 
         Position = read;
@@ -101,7 +101,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the backup {name} has format version {version}, but this program supports only version 1. Use a newer program."
+                $"the backup {name} has format version {version}, but this program supports only version 1. Upgrade to a newer version."
             );
         }
 
@@ -111,7 +111,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"the backup {name} is encrypted. Set its key (--key-file, in C#: RestoreBackupOptions.Key)."
+                $"the backup {name} is encrypted. Provide its key (--key-file, or RestoreBackupOptions.Key in C#)."
             );
         }
 
@@ -119,7 +119,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"the backup {name} is not encrypted, but you set a key. If this is correct, remove the key (--key-file)."
+                $"the backup {name} is not encrypted, but a key was provided. If this is the right backup, omit the key (--key-file)."
             );
         }
 
@@ -127,7 +127,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             _cipher = rounds is > 0 and <= BackupFormat.MaxRounds
                 ? new AesGcm(key!.Derive(salt, rounds), BackupFormat.TagBytes)
-                : throw Damaged(0, "its encryption header is invalid");
+                : throw Damaged(0, "invalid encryption header");
         }
     }
 
@@ -140,7 +140,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         }
 
         return BackupFormat.DecryptFrame(_cipher, number, associatedData, frame)
-            ?? throw new SwarmException(SwarmErrorCode.PermissionDenied, $"the backup {name} is encrypted with another key");
+            ?? throw new SwarmException(SwarmErrorCode.PermissionDenied, $"the backup {name} is encrypted with a different key");
     }
 
     private BackupPart Parse(byte[] bytes, long at)
@@ -151,7 +151,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         }
         catch (InvalidProtocolBufferException)
         {
-            throw Damaged(at, "the content of a part is invalid");
+            throw Damaged(at, "invalid frame content");
         }
     }
 
@@ -162,7 +162,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         _last = _hash.GetCurrentHash();
         if (!stored.AsSpan().SequenceEqual(_last))
         {
-            throw Damaged(at, "a checksum is wrong");
+            throw Damaged(at, "checksum mismatch");
         }
 
         _hash.AppendData(stored);
@@ -173,7 +173,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         byte[] bytes = new byte[count];
         int read = await stream.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellationToken);
         Position += read;
-        return read == count ? bytes : throw (Position == at ? Incomplete() : Damaged(at, "the file ends in the middle of a part"));
+        return read == count ? bytes : throw (Position == at ? Incomplete() : Damaged(at, "the file is truncated mid-frame"));
     }
 
     private SwarmException Incomplete() =>
@@ -185,6 +185,6 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     private SwarmException Damaged(long at, string what) =>
         new(
             SwarmErrorCode.InvalidArgument,
-            $"the backup {name} is damaged in the part at byte {at.ToString(CultureInfo.InvariantCulture)}: {what}. Use another backup."
+            $"the backup {name} is corrupt in the frame at byte {at.ToString(CultureInfo.InvariantCulture)}: {what}. Use another backup."
         );
 }

@@ -30,7 +30,8 @@ public sealed class BackupKey
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the key for a backup has {_text.Length} bytes, but it must have {MinBytes} to {MaxBytes}. Create a key with: openssl rand -base64 32"
+                $"the backup key is {_text.Length} bytes long, but must be {MinBytes} to {MaxBytes} bytes. Generate a key with: openssl "
+                    + "rand -base64 32"
             );
         }
     }

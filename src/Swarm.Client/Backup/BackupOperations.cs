@@ -14,7 +14,7 @@ namespace Swarm.Client;
 public class BackupOperations
 {
     private const string NoBackups =
-        "this manager does not support backups, because it is a SwarmKit manager or an older version of this program";
+        "this manager does not support backups because it is a SwarmKit manager or is running an older version";
     private readonly ApiCalls _calls;
 
     /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
@@ -154,14 +154,14 @@ public class BackupOperations
     {
         if (Directory.Exists(path))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{path} is a directory. Use the name of a file.");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{path} is a directory. Specify a file name.");
         }
 
         if (!overwrite && File.Exists(path))
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"{path} already exists. Use another name, or replace the file (--force, in C#: SaveBackupOptions.Overwrite)."
+                $"{path} already exists. Use another name, or overwrite it (--force, or SaveBackupOptions.Overwrite in C#)."
             );
         }
     }
@@ -173,7 +173,7 @@ public class BackupOperations
         CancellationToken cancellationToken
     )
     {
-        const string Advice = "Use another name, or replace the file (--other-cluster, in C#: SaveBackupOptions.OverwriteOtherCluster).";
+        const string Advice = "Use another name, or overwrite it (--other-cluster, or SaveBackupOptions.OverwriteOtherCluster in C#).";
         if (options.OverwriteOtherCluster || new FileInfo(path) is not { Exists: true, Length: > 0 })
         {
             return;
@@ -193,7 +193,7 @@ public class BackupOperations
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"{path} can be the backup of another cluster: {e.Message.TrimEnd('.')}. {Advice}",
+                $"{path} may be a backup of another cluster: {e.Message.TrimEnd('.')}. {Advice}",
                 e
             );
         }
@@ -202,7 +202,7 @@ public class BackupOperations
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"{path} is the backup of cluster {other}, but this is cluster {created.ClusterId}. {Advice}"
+                $"{path} is a backup of cluster {other}, but this is cluster {created.ClusterId}. {Advice}"
             );
         }
     }

@@ -83,7 +83,7 @@ public sealed class ClientFile
     public static ClientFile Parse(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return Read(Encoding.UTF8.GetBytes(text), "the given text");
+        return Read(Encoding.UTF8.GetBytes(text), "the provided string");
     }
 
     /// <summary>Saves to a new file that only the current user can read (mode 0600).</summary>
@@ -162,7 +162,7 @@ internal static class ManagerAddresses
             ? all
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "there is no address of a manager. Use HOST:PORT, for example 192.168.0.10:4242."
+                "no manager address was specified. Use HOST:PORT, for example 192.168.0.10:4242."
             );
     }
 }

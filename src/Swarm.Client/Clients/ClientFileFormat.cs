@@ -61,7 +61,7 @@ internal static class ClientFileFormat
 
         if (!version.TryGetInt32(out int number) || number != Version)
         {
-            throw Invalid($"it has the format version {version}, but this program supports only version {Version}");
+            throw Invalid($"it has format version {version}, but this program supports only version {Version}");
         }
 
         CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
@@ -91,7 +91,7 @@ internal static class ClientFileFormat
         {
             foreach (JsonElement item in list.EnumerateArray())
             {
-                managers.Add(item.ValueKind == JsonValueKind.String ? ReadText(item) : throw Invalid("\"managers\" must contain texts"));
+                managers.Add(item.ValueKind == JsonValueKind.String ? ReadText(item) : throw Invalid("\"managers\" must contain strings"));
             }
         }
 
@@ -101,7 +101,7 @@ internal static class ClientFileFormat
     private static string GetText(JsonElement root, string property) =>
         root.TryGetProperty(property, out JsonElement value) && value.ValueKind == JsonValueKind.String
             ? ReadText(value)
-            : throw Invalid($"the text \"{property}\" is missing");
+            : throw Invalid($"the string property \"{property}\" is missing");
 
     private static string ReadText(JsonElement text)
     {

@@ -107,7 +107,7 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
     {
         Api.Ext.ForceNewClusterResponse response = await CallAsync(
             Calls.Recovery.ForceNewClusterAsync(new(), cancellationToken: cancellationToken),
-            "this manager must be started again with --force-new-cluster"
+            "this manager must be restarted with --force-new-cluster"
         );
 
         // There is nothing to watch while the manager restarts, so retry until it responds.

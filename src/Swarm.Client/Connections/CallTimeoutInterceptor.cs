@@ -39,7 +39,8 @@ internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) 
             throw new RpcException(
                 new Status(
                     StatusCode.DeadlineExceeded,
-                    $"the manager did not respond within {limit.TotalSeconds:0.#} s. Check its log. Your change may already be applied.",
+                    $"the manager did not respond within {limit.TotalSeconds:0.#} s. Check its log. Your change may already have been "
+                        + "applied.",
                     e
                 )
             );

@@ -74,7 +74,7 @@ public sealed class ClusterConnection : IRpcConnection
         IReadOnlyList<string> all = _managers();
         if (all.Count == 0)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "no manager of the cluster is known");
+            throw new SwarmException(SwarmErrorCode.Unavailable, "no manager addresses are known");
         }
 
         lock (_gate)

@@ -115,5 +115,5 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
         }
     }
 
-    private AsyncUnaryCall<TResponse> Ended() => _call ?? throw new InvalidOperationException("the call has not ended yet");
+    private AsyncUnaryCall<TResponse> Ended() => _call ?? throw new InvalidOperationException("the call has not completed yet");
 }

@@ -182,7 +182,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             }
             catch (OperationCanceledException e)
             {
-                throw new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled", e));
+                throw new RpcException(new Status(StatusCode.Cancelled, "the call was canceled", e));
             }
             catch (Exception e) when (e is ObjectDisposedException or SwarmException)
             {

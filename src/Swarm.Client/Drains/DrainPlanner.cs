@@ -65,7 +65,7 @@ internal sealed class DrainPlanner
 
         if (_effects.Count == 0 && _warnings.Count == 0)
         {
-            _effects.Add($"No task of a service runs on {NameText.List([.. _drained.Values.Select(NameText.Of)])}.");
+            _effects.Add($"No service tasks are running on {NameText.List([.. _drained.Values.Select(NameText.Of)])}.");
         }
 
         if (services.Any(static s => s.Spec.Annotations.Labels.ContainsKey(GatewayLabels.Host)))
@@ -73,7 +73,8 @@ internal sealed class DrainPlanner
             _effects.AddRange(
                 from node in _drained.Values
                 where node.Role == NodeRole.Manager || GatewayLabels.IsAllowedOn(node)
-                select $"If {NameText.Of(node)} runs a gateway, it continues. Remove its address from DNS or your balancer before you switch it off."
+                select $"If {NameText.Of(node)} hosts a gateway, the gateway will keep running. Remove the node from DNS or your load "
+                    + "balancer before shutting it down."
             );
         }
 
@@ -112,21 +113,21 @@ internal sealed class DrainPlanner
         string name = NameText.Of(task);
         if (!task.HasSlotNumber(service))
         {
-            _effects.Add($"{name} stops last on {NameText.Of(node)}. It is global, so it has no replacement.");
+            _effects.Add($"{name} will stop last on {NameText.Of(node)}. It is global, so it will not be replaced.");
         }
         else if (LocalVolumes.GetBinding(service.Spec, task, node) is { Count: > 0 } volumes)
         {
             _warnings.Add(
-                $"{name} stops last, and waits until you activate {NameText.Of(node)}: its data is there, in {NameText.List(volumes)}."
+                $"{name} will stop last and wait until you activate {NameText.Of(node)}, which holds its data in {NameText.List(volumes)}."
             );
         }
         else if (task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)
         {
-            _warnings.Add($"{name} stops last, and has no replacement: its restart condition is 'none'.");
+            _warnings.Add($"{name} will stop last and will not be replaced because its restart condition is 'none'.");
         }
         else
         {
-            _warnings.Add($"{name} stops last. If this batch job has not completed by then, it starts again on another node.");
+            _warnings.Add($"{name} will stop last. If this batch job has not completed by then, it will restart on another node.");
         }
     }
 
@@ -153,7 +154,7 @@ internal sealed class DrainPlanner
         _effects.Add($"{moved} will move to {NameText.List([.. targets.Distinct().Order(StringComparer.Ordinal)])}. {order}.");
         if (!startsFirst && !_runElsewhere.Contains(service.Id))
         {
-            _warnings.Add($"{ObjectNaming.GetName(service)} has no running task for a short time.");
+            _warnings.Add($"{ObjectNaming.GetName(service)} will briefly have no running tasks.");
         }
 
         string[] files =
@@ -164,7 +165,7 @@ internal sealed class DrainPlanner
         ];
         if (files.Length > 0)
         {
-            _warnings.Add($"The files in {NameText.List(files)} do not move with {moved}.");
+            _warnings.Add($"The files in {NameText.List(files)} will not move with {moved}.");
         }
     }
 
@@ -173,6 +174,6 @@ internal sealed class DrainPlanner
 
     private string DescribeDeadline() =>
         _deadline == TimeSpan.Zero
-            ? "Such a task stops now, and waits for a node."
-            : $"Such a task runs until another node can take it, or until the deadline of {GoDuration.Format(_deadline)}.";
+            ? "Affected tasks will stop now and wait for a node."
+            : $"Affected tasks will keep running until another node can take them or the {GoDuration.Format(_deadline)} deadline expires.";
 }

@@ -25,19 +25,22 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             string name = NameText.Of(node);
             if (node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
             {
-                throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{name} is no longer drained, so its remaining tasks stay");
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"{name} is no longer drained, so its remaining tasks will stay"
+                );
             }
 
             if (node.Status?.State == NodeStatus.Types.State.Down)
             {
-                progress?.Report($"{name} is drained and DOWN. If tasks still run there, they stop when it returns.");
+                progress?.Report($"{name} is drained and DOWN. Any tasks still running there will stop when it reconnects.");
                 return;
             }
 
             // Both timestamps come from the leader's clock.
             if (!node.IsDraining() && node.Meta?.UpdatedAt?.ToDateTimeOffset() >= deadline)
             {
-                progress?.Report($"The drain of {name} has reached its deadline. The remaining tasks stop now.");
+                progress?.Report($"The drain deadline for {name} has expired. Stopping the remaining tasks.");
             }
 
             deadline = DrainDeadline.FindStart(node.Spec) + DrainDeadline.Find(node.Spec);
@@ -46,7 +49,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             Report(node, left, all);
             if (left.Length == 0)
             {
-                progress?.Report($"{name} is drained: no task runs there.");
+                progress?.Report($"{name} is drained: no tasks are running on it.");
                 return;
             }
 
@@ -110,12 +113,12 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
     {
         if (!task.MustRun())
         {
-            return "stops";
+            return "is stopping";
         }
 
         if (!IsMoving(task))
         {
-            return "runs until the other tasks have moved";
+            return "will keep running until the other tasks have moved";
         }
 
         // A new attempt has no error yet, so keep showing the most recent one.
@@ -124,7 +127,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
             .Select(TaskReasons.Of)
             .LastOrDefault(static reason => reason.Length > 0);
         return problem is null
-            ? "runs while another node prepares its replacement"
-            : $"runs, and its replacement does not start: {problem.TrimEnd('.')}";
+            ? "is running while another node prepares its replacement"
+            : $"is still running because its replacement cannot start: {problem.TrimEnd('.')}";
     }
 }

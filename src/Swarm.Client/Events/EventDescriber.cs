@@ -41,11 +41,11 @@ internal static class EventDescriber
         {
             (ObjectChangeKind.Created, Node) => [("create", "joined the cluster")],
             (ObjectChangeKind.Created, ClusterTask { Status.State: TaskState.Pending } task)
-                when TaskReasons.Of(task) is { Length: > 0 } reason => [("create", "was created"), ("wait", $"waits: {reason}")],
+                when TaskReasons.Of(task) is { Length: > 0 } reason => [("create", "was created"), ("wait", $"is waiting: {reason}")],
             (ObjectChangeKind.Created, _) => [("create", "was created")],
             (ObjectChangeKind.Removed, ClusterTask { DesiredState: < TaskState.Remove, Status.State: >= TaskState.Complete }) =>
             [
-                ("remove", "had ended earlier, and was removed from the history"),
+                ("remove", "was pruned from the task history"),
             ],
             (ObjectChangeKind.Removed, _) => [("remove", "was removed")],
             (_, ClusterTask task) => OfTask((ClusterTask)change.Previous!, task, first.Node),
@@ -78,7 +78,7 @@ internal static class EventDescriber
         string action = state.ToString().ToLowerInvariant();
         if (old.DesiredState <= TaskState.Complete && task.DesiredState > TaskState.Complete && !state.IsTerminal())
         {
-            yield return ("stop", state >= TaskState.Starting ? $"must stop on {node}" : "no longer needs a task that has not started");
+            yield return ("stop", state >= TaskState.Starting ? $"is stopping on {node}" : "no longer needs a task that has not started");
         }
 
         if (state != old.ObservedState())
@@ -86,9 +86,9 @@ internal static class EventDescriber
             string reason = AttemptExplainer.ReasonOf(task) is { Length: > 0 } error ? ": " + error : "";
             string? text = state switch
             {
-                TaskState.Assigned => $"is assigned to {node}",
-                TaskState.Running => $"runs on {node}",
-                TaskState.Shutdown when old.ObservedState() < TaskState.Starting => "has withdrawn a task that had not started",
+                TaskState.Assigned => $"was assigned to {node}",
+                TaskState.Running => $"is running on {node}",
+                TaskState.Shutdown when old.ObservedState() < TaskState.Starting => "canceled a task that had not started",
                 _ when state.IsTerminal() => $"{AttemptExplainer.EndOf(task)} on {node}{reason}",
                 _ => null,
             };
@@ -99,7 +99,7 @@ internal static class EventDescriber
         }
         else if (state < TaskState.Assigned && TaskReasons.Of(task) is { Length: > 0 } reason && reason != TaskReasons.Of(old))
         {
-            yield return ("wait", $"waits: {reason}");
+            yield return ("wait", $"is waiting: {reason}");
         }
     }
 
@@ -110,17 +110,17 @@ internal static class EventDescriber
             bool hasScaled = Equals(old.SpecVersion, service.SpecVersion) && ScaledReplicas.FindRange(service.Spec) is not null;
             yield return (
                 "update",
-                hasScaled ? $"has scaled from {old.Spec.Replicated?.Replicas} to {service.Spec.Replicated.Replicas}" : "has a new spec"
+                hasScaled ? $"scaled from {old.Spec.Replicated?.Replicas} to {service.Spec.Replicated.Replicas}" : "has a new spec"
             );
         }
 
         if (service.HasWaitingCanaries() && !old.HasWaitingCanaries())
         {
-            yield return ("canary-waits", "has started its canaries, and waits for their promotion");
+            yield return ("canary-waits", "started its canaries and is waiting for promotion");
         }
         else if (old.HasActiveCanaries() && Canaries.ArePromoted(service))
         {
-            yield return ("canary-promoted", "has promoted its canaries");
+            yield return ("canary-promoted", "promoted its canaries");
         }
 
         UpdateState state = service.UpdateStatus?.State ?? UpdateState.Unknown;
@@ -129,12 +129,12 @@ internal static class EventDescriber
             string message = StatusText.WithoutTags(service.UpdateStatus?.Message);
             (string Action, string Text)? found = state switch
             {
-                UpdateState.Updating => ("update-started", "replaces its tasks"),
-                UpdateState.Completed => ("update-completed", "has completed its update"),
-                UpdateState.Paused => ("update-paused", $"has paused its update: {message}"),
-                UpdateState.RollbackStarted => ("rollback-started", $"restores its previous spec: {message}"),
-                UpdateState.RollbackCompleted => ("rollback-completed", "has restored its previous spec"),
-                UpdateState.RollbackPaused => ("rollback-paused", $"has paused its rollback: {message}"),
+                UpdateState.Updating => ("update-started", "is replacing its tasks"),
+                UpdateState.Completed => ("update-completed", "completed its update"),
+                UpdateState.Paused => ("update-paused", $"paused its update: {message}"),
+                UpdateState.RollbackStarted => ("rollback-started", $"is rolling back to its previous spec: {message}"),
+                UpdateState.RollbackCompleted => ("rollback-completed", "rolled back to its previous spec"),
+                UpdateState.RollbackPaused => ("rollback-paused", $"paused its rollback: {message}"),
                 _ => null,
             };
             if (found is { } known)
@@ -152,7 +152,7 @@ internal static class EventDescriber
             string message = StatusText.WithoutTags(node.Status?.Message) is { Length: > 0 } text ? $" ({text})" : "";
             if (node.Status.GetReason() == StatusReason.NodeReconnecting)
             {
-                message = " (its connection has ended, and its tasks continue)";
+                message = " (connection closed; its tasks keep running)";
             }
 
             yield return (state.ToString().ToLowerInvariant(), $"is {state.ToString().ToUpperInvariant()}{message}");
@@ -161,23 +161,26 @@ internal static class EventDescriber
         NodeSpec.Types.Availability availability = node.Spec?.Availability ?? NodeSpec.Types.Availability.Active;
         if (availability != (old.Spec?.Availability ?? NodeSpec.Types.Availability.Active))
         {
-            yield return (availability.ToString().ToLowerInvariant(), $"has the availability {availability.ToString().ToUpperInvariant()}");
+            yield return (
+                availability.ToString().ToLowerInvariant(),
+                $"changed availability to {availability.ToString().ToUpperInvariant()}"
+            );
         }
 
         if (node.Role != old.Role)
         {
-            yield return node.Role == NodeRole.Manager ? ("promote", "is a manager") : ("demote", "is a worker");
+            yield return node.Role == NodeRole.Manager ? ("promote", "is now a manager") : ("demote", "is now a worker");
         }
 
         if (node.ManagerStatus?.Leader == true && old.ManagerStatus?.Leader != true)
         {
-            yield return ("lead", "is the leader");
+            yield return ("lead", "is now the leader");
         }
 
         string problem = node.GetProblem();
         if (problem != old.GetProblem())
         {
-            yield return ("problem", problem.Length > 0 ? $"reports a problem: {problem}" : "has solved its problem");
+            yield return ("problem", problem.Length > 0 ? $"reported a problem: {problem}" : "recovered");
         }
 
         if (!Equals(DrainDeadline.GetUserAnnotations(old), DrainDeadline.GetUserAnnotations(node)))

@@ -35,7 +35,7 @@ internal static class Advice
 
         // Prefer bringing an unavailable node back: it often holds the service's data, which other nodes would lack.
         return obstacles.FirstOrDefault(static o => o.IsOnlyAway) is { } away
-            ? $"Bring {away.Node} back: it meets the constraints, and can have data that the other nodes do not have"
+            ? $"Bring {away.Node} back: it meets the constraints, and may hold data that the other nodes lack"
             : string.Join(". ", missed.Where(static c => NodeCapabilities.DescribeUnmet(c) is null).Select(ForConstraint).Distinct())
                 + ", or change the constraints";
     }
@@ -43,15 +43,16 @@ internal static class Advice
     private static string For(PlacementReason? reason) =>
         reason switch
         {
-            PlacementReason.InsufficientResources => "Add a node with more free resources, or reserve less for the service",
+            PlacementReason.InsufficientResources => "Add a node with more free resources, or lower the service's reservations",
             PlacementReason.NodeNotReady => "Start the nodes that are DOWN, or activate a node with \"swarmctl node activate NODE\"",
             PlacementReason.NodeNotDescribed =>
-                "Wait until the node has described itself. If this takes more than a minute, check that its container engine responds",
+                "Wait for the node to report its capabilities. If this takes more than a minute, check that its container engine is "
+                    + "responding",
             PlacementReason.MissingPlugin => "Use nodes that have this runtime or driver, or change the service",
-            PlacementReason.UnsupportedPlatform => "Use an image for the platform of the nodes, or add a node with another platform",
-            PlacementReason.HostPortInUse => "Publish another port, or add a node: each node can have only one task with this port",
+            PlacementReason.UnsupportedPlatform => "Use an image built for the nodes' platform, or add a node that the image supports",
+            PlacementReason.HostPortInUse => "Publish another port, or add a node: only one task per node can use this port",
             PlacementReason.MaxReplicasReached => "Add a node, or allow more tasks with --replicas-max-per-node",
-            PlacementReason.NetworkNotReachable => "Use nodes of the same kind for all tasks of the network",
+            PlacementReason.NetworkNotReachable => "Run all tasks on this network on the same kind of node",
             _ => "",
         };
 
@@ -60,7 +61,7 @@ internal static class Advice
     {
         if (!PlacementConstraint.TryParse(text, out PlacementConstraint? constraint, out _))
         {
-            return $"Correct the constraint {text}";
+            return $"Fix the constraint {text}";
         }
 
         string key = constraint.Key.ToLowerInvariant();
@@ -75,8 +76,8 @@ internal static class Advice
                 ? "Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\""
                 : "Remove the label from a node with \"swarmctl node update NODE --label-rm KEY\"",
             _ when key.StartsWith("engine.labels.", StringComparison.Ordinal) =>
-                $"Change the labels of a container engine, so that its node meets {constraint}",
-            _ => $"Correct the key {constraint.Key}, which no node has",
+                $"Change a container engine's labels so that its node meets {constraint}",
+            _ => $"Fix the constraint key {constraint.Key}, which no node has",
         };
     }
 
@@ -88,11 +89,11 @@ internal static class Advice
         task.Status.GetReason() switch
         {
             StatusReason.ImageDenied =>
-                "Check the name of the image. If it is correct, run \"docker login\", and send the credentials to the nodes with "
-                    + $"\"swarmctl service update {task.ServiceAnnotations?.Name ?? "SERVICE"} --with-registry-auth\"",
+                "Check the image name. If it is correct, run \"docker login\" and send the credentials to the nodes with \"swarmctl "
+                    + $"service update {task.ServiceAnnotations?.Name ?? "SERVICE"} --with-registry-auth\"",
             StatusReason.ImageMissing =>
                 "Push the image to a registry that the nodes can reach, or send it to the nodes with \"docker save IMAGE | swarmctl image load\"",
-            _ => HasStarted(task) ? $"Read the output of the task with \"swarmctl task logs {task.Id}\"" : "",
+            _ => HasStarted(task) ? $"Check the task's output with \"swarmctl task logs {task.Id}\"" : "",
         };
 
     // These runtimes report a container or process once started. Others may never report one.

@@ -27,7 +27,7 @@ internal static class AttemptExplainer
 
             ClusterTask? next = i + 1 < slot.Count ? slot[i + 1] : null;
             bool isWithdrawn = i > position && slot[i].ObservedState() == TaskState.Shutdown;
-            string text = isWithdrawn ? "a replacement was withdrawn" : Describe(slot[i], next, nodes);
+            string text = isWithdrawn ? "a replacement was canceled" : Describe(slot[i], next, nodes);
             if (attempts is [.., { } last] && last.Text == text)
             {
                 attempts[^1] = last with { Count = last.Count + 1 };
@@ -51,7 +51,7 @@ internal static class AttemptExplainer
     public static string EndOf(ClusterTask task) =>
         task.ObservedState() switch
         {
-            TaskState.Complete => "ended without an error",
+            TaskState.Complete => "exited without an error",
             TaskState.Failed => "failed",
             TaskState.Rejected => "was rejected",
             TaskState.Orphaned => "was lost",
@@ -77,17 +77,17 @@ internal static class AttemptExplainer
             bool isLost = nodes.Find(task.NodeId) is not { Status.State: NodeStatus.Types.State.Ready };
             if (task.NodeId.Length == 0)
             {
-                return "never had a node";
+                return "was never assigned to a node";
             }
 
             if (isLost)
             {
-                return $"was replaced, because {nodes.NameOf(task.NodeId)} is not READY";
+                return $"was replaced because {nodes.NameOf(task.NodeId)} is not READY";
             }
 
             if (task.DesiredState <= TaskState.Complete)
             {
-                return $"still runs{where}";
+                return $"is still running{where}";
             }
 
             return $"is stopping{where}";
@@ -95,7 +95,7 @@ internal static class AttemptExplainer
 
         if (task.NodeId.Length == 0 && task.ObservedState() == TaskState.Shutdown)
         {
-            return "never had a node";
+            return "was never assigned to a node";
         }
 
         bool isUpdate =

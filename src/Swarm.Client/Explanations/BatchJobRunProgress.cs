@@ -83,7 +83,7 @@ internal static class BatchJobRunProgress
         string result;
         if (run == batchJob.GetRun() && Of(batchJob, tasks).Phase == ServicePhase.Converging)
         {
-            result = $"has not ended{retries}";
+            result = $"is still in progress{retries}";
         }
         else if (open.Length == 0)
         {
@@ -98,7 +98,7 @@ internal static class BatchJobRunProgress
             result = $"was stopped{retries}";
         }
 
-        return string.Create(CultureInfo.InvariantCulture, $"run {run} started at {start:yyyy-MM-dd HH:mm:ss} UTC, and {result}");
+        return string.Create(CultureInfo.InvariantCulture, $"run {run} started at {start:yyyy-MM-dd HH:mm:ss} UTC and {result}");
     }
 
     private static (ServicePhase Phase, string Reason) GetPhase(Service batchJob, List<ClusterTask> open, bool isComplete, bool isActive)

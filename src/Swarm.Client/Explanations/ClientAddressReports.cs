@@ -52,6 +52,6 @@ public static class ClientAddressReports
             where names.Key.Length > 0
             select $"{NameText.List([.. names])} ({names.Key})",
         ];
-        return reasons.Length > 0 ? $"these nodes cannot keep addresses: {string.Join(", ", reasons)}" : "";
+        return reasons.Length > 0 ? $"these nodes cannot preserve client addresses: {string.Join(", ", reasons)}" : "";
     }
 }

@@ -20,7 +20,7 @@ internal static class DataNotes
             group location by (location.Source, IsDeleted: isDeleted) into volume
             let place = volume.Key.IsDeleted ? "no longer exists on" : "is on"
             let rule = LocalVolumes.MustStay(spec, volume.Key.Source)
-                ? "A task runs only on the node with its data"
+                ? "Tasks run only on the node that holds their data"
                 : "A task prefers its node, but starts elsewhere without its data if necessary"
             select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}{DescribeCopies(spec, volume, nodes)}",
         ];
@@ -31,8 +31,9 @@ internal static class DataNotes
         where task.ObservedState() is TaskState.Starting or TaskState.Running
         from path in MountedVolumes.GetUnnamed(task)
         group path by task.ServiceAnnotations?.Name into paths
-        select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to a volume without a name. No later task gets these files, "
-            + $"but their node keeps them, except in a crash loop. Data needs a named volume at this path, and a cache the label {LocalVolumes.StayLabel}=false";
+        select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to an anonymous volume. Later tasks will not get these "
+            + "files, although the node keeps them, except in a crash loop. For data, mount a named volume at this path. For a cache, set "
+            + $"the label {LocalVolumes.StayLabel}=false";
 
     /// <summary>Determines whether a spec change stops any tasks.</summary>
     public static bool StopsTasks(ServiceSpec stored, ServiceSpec spec) =>
@@ -43,16 +44,16 @@ internal static class DataNotes
     {
         if (LocalVolumes.GetSources(task.Spec).Count == 0)
         {
-            return "This task reads a volume, so it runs on the node where another service writes it. Make that node and its volume available. "
-                + $"To start it elsewhere, with other files or none, set the label {LocalVolumes.StayLabel}=false";
+            return "This task reads a volume, so it runs on the node where another service writes it. Make that node and its volume "
+                + $"available. To start it elsewhere, with different files or none, set the label {LocalVolumes.StayLabel}=false";
         }
 
         string first =
             PendingReason.SubjectOf(task) == PendingReason.DeletedVolume
-                ? "If the disk of its engine is missing, mount it"
-                : "Make this node available again: start it, let it join again, or run \"swarmctl node activate\" if it is drained or paused";
-        return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run "
-            + $"\"swarmctl service forget-data {task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Without it, the task starts with an empty volume";
+                ? "If the engine's disk is missing, mount it"
+                : "Make this node available again: start it, rejoin it, or run \"swarmctl node activate\" if it is drained or paused";
+        return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run \"swarmctl service forget-data "
+            + $"{task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Otherwise, the task starts with an empty volume";
     }
 
     /// <summary>Finds the risks that a new spec poses to a service's data.</summary>
@@ -72,28 +73,29 @@ internal static class DataNotes
             string[] places = GetPlaces(spec, volume.Key);
             if (wasUsed && sources.Contains(volume.Key) && GetPlaces(stored!, volume.Key).Except(places).FirstOrDefault() is { } former)
             {
-                yield return $"{name} will have {data} at {NameText.List(places)} instead of {former}. It does not find its files at the old path";
+                yield return $"{name} will have {data} at {NameText.List(places)} instead of {former}. It will not find its files at the "
+                    + "old path";
             }
 
             if (!sources.Contains(volume.Key))
             {
                 if (wasUsed)
                 {
-                    yield return $"{name} will no longer write to {data}. The data stays there, and is not copied";
+                    yield return $"{name} will no longer write to {data}. The data stays there and will not be copied";
                 }
             }
             else if (!LocalVolumes.MustStay(spec, volume.Key))
             {
                 if (wasUsed && LocalVolumes.MustStay(stored!, volume.Key))
                 {
-                    yield return $"{name} will no longer stay with {data}: a task on another node gets an empty volume. "
-                        + $"The label {LocalVolumes.StayLabel}=true keeps each task on its node";
+                    yield return $"{name} will no longer be pinned to {data}: a task on another node will get an empty volume. The label "
+                        + $"{LocalVolumes.StayLabel}=true keeps each task on its node";
                 }
             }
             else if (volume.FirstOrDefault(l => !nodes.Any(n => CanUse(spec, l, n))) is { } away)
             {
                 bool isDeleted = nodes.Any(n => n.Id == away.NodeId && DataLocationRecords.IsDeleted(away, n));
-                yield return $"{name} stays with the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but "
+                yield return $"{name} is pinned to the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but "
                     + (isDeleted ? "it was deleted. See" : "a new task cannot start there. Check this node and the constraints, or see")
                     + $" \"swarmctl service why {name}\"";
             }
@@ -108,21 +110,21 @@ internal static class DataNotes
             ];
             if (copies.Length > 1)
             {
-                yield return $"{name} can get the volume {source} of any of these nodes: {NameText.List(copies)}. "
-                    + "Their data can differ. Select the node with a constraint, or delete the old copies";
+                yield return $"{name} could use the volume {source} on any of these nodes: {NameText.List(copies)}. Their data may differ. "
+                    + "Select the node with a constraint, or delete the old copies";
             }
         }
 
         if (SharesVolume(spec) && (stored is null || !SharesVolume(stored)))
         {
-            yield return $"replicas of {name} on the same node will write to the same volume. "
-                + "Add {{.Task.Slot}} to the name of the volume, or allow one replica for each node";
+            yield return $"replicas of {name} on the same node will write to the same volume. Add {{{{.Task.Slot}}}} to the volume name, "
+                + "or allow only one replica per node";
         }
 
         if (OverlapsOnVolume(spec) && (stored is null || !OverlapsOnVolume(stored)))
         {
-            yield return $"{name} has the order start-first for updates or rollbacks, so two tasks will write to {NameText.List(sources)} at the same time. "
-                + "A database needs stop-first";
+            yield return $"{name} uses start-first order for updates or rollbacks, so two tasks will write to {NameText.List(sources)} at "
+                + "the same time. A database needs stop-first";
         }
     }
 
@@ -132,8 +134,8 @@ internal static class DataNotes
         where other.Spec.Annotations.Name != spec.Annotations.Name && other.Spec.Replicated?.Replicas != 0
         from source in LocalVolumes.GetSources(other.Spec.Task).Intersect(sources)
         where LocalVolumes.IsShareable(source)
-        select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. "
-            + "Two databases would damage it: remove the old one first";
+        select $"{spec.Annotations.Name} and {other.Spec.Annotations.Name} will both write to the volume {source}. Two databases would "
+            + "corrupt it: remove the old one first";
 
     /// <summary>
     /// Warns about volumes that a new service abandons: those of an earlier service with the same name, and those of services it replaces.
@@ -151,8 +153,8 @@ internal static class DataNotes
         return from location in all
             where empty.Length > 0 && (location.Service == name || removed.Contains(location.Service)) && !used.Contains(location.Source)
             group location by (location.Service, location.Source) into volume
-            select $"{name} will write to {NameText.List(empty)}, and not to {Describe(volume)}, which has the data of {volume.Key.Service}. "
-                + "The data stays there, and is not copied";
+            select $"{name} will write to {NameText.List(empty)} instead of {Describe(volume)}, which holds the data of "
+                + $"{volume.Key.Service}. The data stays there and will not be copied";
     }
 
     /// <summary>Warns about new read-only mounts of volumes that no node has and no service writes.</summary>
@@ -165,15 +167,16 @@ internal static class DataNotes
         from source in sources
         where !LocalVolumes.HasTemplate(source) && nodes.All(n => EngineVolumes.Has(n, source) == false)
         where !others.Any(other => LocalVolumes.GetSources(other.Task).Contains(source))
-        select $"{spec.Annotations.Name} reads the volume {source}, which no node has and no service writes yet. So it gets an empty one. "
-            + "A volume of a stack starts with the name of the stack: see \"swarmctl volume ls\"";
+        select $"{spec.Annotations.Name} reads the volume {source}, which no node has and no service writes yet, so it will get an empty "
+            + "volume. Stack volumes are prefixed with the stack name: see \"swarmctl volume ls\"";
 
     /// <summary>Explains the placement of tasks that read another service's volume.</summary>
     public static IEnumerable<string> DescribeRead(ServiceSpec spec, IEnumerable<DataLocation> locations) =>
         from location in locations
         where LocalVolumes.GetReadSources(spec.Task).Contains(location.Source)
         group location by (location.Source, location.Service) into volume
-        select $"it reads the volume {volume.Key.Source}, which {volume.Key.Service} has written on {ListNodes(volume)}. A task on another node gets other files, or none";
+        select $"it reads the volume {volume.Key.Source}, which {volume.Key.Service} has written on {ListNodes(volume)}. A task on another "
+            + "node will see different files or none";
 
     private static string Describe(IEnumerable<DataLocation> volume) =>
         $"the volume {NameText.List([.. volume.Select(static l => l.Volume).Distinct().Order(StringComparer.Ordinal)])} on {ListNodes(volume)}";
@@ -183,7 +186,7 @@ internal static class DataNotes
             .. from mount in spec.Task.Container?.Mounts ?? []
             where mount.Source == source
             let subpath = mount.VolumeOptions?.Subpath ?? ""
-            select mount.Target.TrimEnd('/') + (subpath.Length > 0 ? $" (only its folder {subpath})" : ""),
+            select mount.Target.TrimEnd('/') + (subpath.Length > 0 ? $" (subpath {subpath})" : ""),
         ];
 
     private static string DescribeCopies(ServiceSpec spec, IEnumerable<DataLocation> locations, IEnumerable<Node> nodes)
@@ -196,7 +199,7 @@ internal static class DataNotes
             orderby NameText.Of(node)
             select NameText.Of(node),
         ];
-        return others.Length == 0 ? "" : $". Another volume with this name is on {NameText.List(others)}, and is not used";
+        return others.Length == 0 ? "" : $". An unused volume with the same name exists on {NameText.List(others)}";
     }
 
     // A service scaled to zero may need any of its locations again.

@@ -97,7 +97,7 @@ internal sealed class NodeExplainer
         string text = cause.Reason switch
         {
             PlacementReason.NodeNotReady => DescribeState(node),
-            PlacementReason.NodeNotDescribed => "has not described itself yet",
+            PlacementReason.NodeNotDescribed => "has not reported its capabilities yet",
             PlacementReason.InsufficientResources => DescribeShortage(task, info),
             PlacementReason.ConstraintNotMet => DescribeConstraints(task, node),
             PlacementReason.HostPortInUse => DescribePorts(task, info),
@@ -233,7 +233,7 @@ internal sealed class NodeExplainer
     {
         Platform actual = node.Description?.Platform ?? new Platform();
         string[] supported = [.. task.Spec.Placement.Platforms.Select(static p => $"{p.Os}/{p.Architecture}").Distinct()];
-        return $"has the platform {actual.Os}/{actual.Architecture}, but the image needs {string.Join(" or ", supported)}";
+        return $"is {actual.Os}/{actual.Architecture}, but the image requires {string.Join(" or ", supported)}";
     }
 }
 

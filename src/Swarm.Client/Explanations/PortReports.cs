@@ -21,7 +21,7 @@ internal static class PortReports
             string name = $"port {port.PublishedPort}/{port.Protocol.ToString().ToLowerInvariant()}";
             if (FindMissingAddress(service, port, nodes) is { } address)
             {
-                problems.Add($"{name} is not published, because no node has the address {address}. Publish it at an address of a node");
+                problems.Add($"{name} is not published because no node has the address {address}. Publish it on a node's address");
             }
 
             problems.AddRange(

@@ -28,14 +28,14 @@ internal static class ScalingNotes
                 or UpdateState.RollbackPaused
         )
         {
-            return ". The last task stays until the update has ended";
+            return ". The last task will keep running until the update finishes";
         }
 
-        string work = settings.Targets.Any(static t => t.Metric is not null) ? " and only metrics of 0" : "";
+        string work = settings.Targets.Any(static t => t.Metric is not null) ? " and all metrics at 0" : "";
         string[] down = [.. nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Down).Select(NameText.Of)];
-        return $". The last task stays until the service has had no clients{work} for {GoDuration.Format(settings.Window)}. "
-            + "This time starts when the task runs or has failed. Idle connections and the checks of monitoring systems count as clients"
-            + (down.Length == 0 ? "" : $". Nodes that are DOWN count, too, for at most one hour: {NameText.List(down)}");
+        return $". The last task will keep running until the service has had no clients{work} for {GoDuration.Format(settings.Window)}. "
+            + "This period starts once the task is running or has failed. Idle connections and monitoring probes count as clients"
+            + (down.Length == 0 ? "" : $". DOWN nodes also count, for up to one hour: {NameText.List(down)}");
     }
 
     /// <summary>Determines whether a service may have been autoscaled in the past. If not, there is no need to load its history.</summary>
@@ -52,6 +52,6 @@ internal static class ScalingNotes
         string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last
             ? $"{last.Min}..{last.Max}"
             : "MIN..MAX";
-        return $". Automatic scaling is off. Switch it on with \"swarmctl service update {service.Spec.Annotations.Name} --replicas {range}\"";
+        return $". Autoscaling is off. Turn it on with \"swarmctl service update {service.Spec.Annotations.Name} --replicas {range}\"";
     }
 }

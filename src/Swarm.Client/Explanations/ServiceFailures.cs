@@ -12,7 +12,7 @@ namespace Swarm.Client;
 internal static class ServiceFailures
 {
     /// <summary>The reason reported when a global service or batch job has no task on any node.</summary>
-    public const string NoTasks = "no node has a task of it";
+    public const string NoTasks = "it has no tasks on any node";
 
     /// <summary>Gets the reason why an update or a rollback failed.</summary>
     /// <param name="service">The service, which must have an update status.</param>
@@ -83,10 +83,11 @@ internal static class ServiceFailures
             if (LimitOf(slot) is { } limit)
             {
                 int ends = CountEnds(slot);
-                string what = newest.ObservedState() == TaskState.Complete ? "ended" : "failed";
+                string what = newest.ObservedState() == TaskState.Complete ? "exited" : "failed";
                 string times = ends > 1 ? string.Create(CultureInfo.InvariantCulture, $" {ends} times") : "";
                 string reason = TaskReasons.Of(newest);
-                return $"{NameOf(service, newest)} {what}{times} and is not restarted ({limit})" + (reason.Length > 0 ? ": " + reason : "");
+                return $"{NameOf(service, newest)} {what}{times} and will not be restarted ({limit})"
+                    + (reason.Length > 0 ? ": " + reason : "");
             }
         }
 
@@ -100,7 +101,7 @@ internal static class ServiceFailures
         ClusterTask last = newest.ObservedState() != TaskState.Complete && slot.Count > 1 ? slot[^2] : newest;
         bool isSameWork = Equals(last.SpecVersion, newest.SpecVersion) || Equals(last.Spec, newest.Spec);
         return last.ObservedState() == TaskState.Complete && isSameWork
-            ? "the work ended without an error, but the tasks of a service must not end"
+            ? "the task exited without an error, but service tasks are expected to keep running"
             : "";
     }
 
@@ -113,7 +114,7 @@ internal static class ServiceFailures
                 "its restart condition is 'on-failure'",
             { MaxAttempts: > 0 and var max } when (ulong)CountEnds(slot) > max => string.Create(
                 CultureInfo.InvariantCulture,
-                $"the maximum is {max} {(max == 1 ? "restart" : "restarts")}"
+                $"the limit is {max} {(max == 1 ? "restart" : "restarts")}"
             ),
             _ => null,
         };

@@ -116,11 +116,11 @@ public sealed record ServiceProgress(
             case State.RollbackPaused:
                 return (ServicePhase.Paused, "the rollback failed" + ServiceFailures.OfUpdate(service, tasks));
             case State.RollbackStarted when isAutomatic:
-                return (ServicePhase.Converging, "rolling back, because the update failed" + ServiceFailures.OfUpdate(service, tasks));
+                return (ServicePhase.Converging, "rolling back because the update failed" + ServiceFailures.OfUpdate(service, tasks));
             case State.RollbackCompleted when isAutomatic && all:
                 return (ServicePhase.RolledBack, "the update failed" + ServiceFailures.OfUpdate(service, tasks));
             case State.Updating when service.HasActiveCanaries() && service.Spec.Replicated?.Replicas == 0:
-                return (ServicePhase.Canary, "the update waits, and its canaries start when the service has replicas again");
+                return (ServicePhase.Canary, "the update is on hold, and its canaries will start when the service has replicas again");
             case State.Updating when service.HasWaitingCanaries():
                 return (ServicePhase.Canary, OfCanaries(service));
             case State.Updating or State.RollbackStarted:
@@ -146,8 +146,8 @@ public sealed record ServiceProgress(
 
     private static string OfCanaries(Service service) =>
         service.Spec.GetCanaryPromotionDelay() is { } time
-            ? $"the update continues when the canaries have run for {GoDuration.Format(time)} without a failure"
-            : "the update waits until you promote the canaries";
+            ? $"the update will continue once the canaries have run for {GoDuration.Format(time)} without a failure"
+            : "the update is waiting for you to promote the canaries";
 
     private static bool HasCompleted(Service service, List<ClusterTask> slot) =>
         !slot.Exists(static t => t.DesiredState <= TaskState.Running)
@@ -159,7 +159,7 @@ public sealed record ServiceProgress(
     {
         Annotations? annotations = service.Spec.Annotations;
         string[] others = [.. annotations.GetStartDependencies().Where(name => StartOrder.MustComplete(annotations, name))];
-        return others.Length == 0 ? "" : $"the update starts when {string.Join(" and ", others)} has completed";
+        return others.Length == 0 ? "" : $"the update will start once {string.Join(" and ", others)} has completed";
     }
 
     internal static bool IsCurrent(Service service, ClusterTask task) =>

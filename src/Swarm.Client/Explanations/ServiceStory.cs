@@ -119,7 +119,7 @@ public sealed record ServiceStory(
         string plan;
         if (BatchJobSchedule.IsPaused(batchJob.Spec.Annotations))
         {
-            plan = $"The schedule is paused. Continue it with \"swarmctl service update {batchJob.Spec.Annotations.Name} --cron-resume\"";
+            plan = $"The schedule is paused. Resume it with \"swarmctl service update {batchJob.Spec.Annotations.Name} --cron-resume\"";
         }
         else if (schedule.Next is { } next)
         {
@@ -127,7 +127,7 @@ public sealed record ServiceStory(
         }
         else
         {
-            plan = "The leader has planned no run";
+            plan = "No run is scheduled";
         }
 
         return this with
@@ -189,7 +189,7 @@ public sealed record ServiceStory(
     {
         string name = progress.Name;
         string how = service.Spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel)
-            ? "in the file of its stack"
+            ? "in its stack file"
             : $"with \"swarmctl service update {name}\"";
         string output =
             progress.Phase is ServicePhase.RolledBack or ServicePhase.Paused
@@ -199,18 +199,18 @@ public sealed record ServiceStory(
                 : "";
 
         // One such external cause is an image that was loaded only after the update.
-        string retry = $". If the cause was outside of the service, try again with \"swarmctl service update {name} --force\"";
+        string retry = $". If the cause was outside the service, retry with \"swarmctl service update {name} --force\"";
         return output
             + progress.Phase switch
             {
-                ServicePhase.Canary when progress.PromoteAfter is not null => $"{AdviseCheck(service, tasks, slots)}. "
-                    + $"If something is wrong, return with \"swarmctl service rollback {name}\"",
-                ServicePhase.Canary => $"{AdviseCheck(service, tasks, slots)}. "
-                    + $"Then continue with \"swarmctl service promote {name}\", or return with \"swarmctl service rollback {name}\"",
-                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and correct it {how}",
-                ServicePhase.Paused when service.PreviousSpec is not null => $"Correct the service {how}, "
-                    + $"or restore its previous spec with \"swarmctl service rollback {name}\"{retry}",
-                ServicePhase.Paused => $"Correct the service {how}{retry}",
+                ServicePhase.Canary when progress.PromoteAfter is not null => $"{AdviseCheck(service, tasks, slots)}. If something is "
+                    + $"wrong, roll back with \"swarmctl service rollback {name}\"",
+                ServicePhase.Canary => $"{AdviseCheck(service, tasks, slots)}. Then continue with \"swarmctl service promote {name}\", or "
+                    + $"roll back with \"swarmctl service rollback {name}\"",
+                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and fix it {how}",
+                ServicePhase.Paused when service.PreviousSpec is not null => $"Fix the service {how}, or restore its previous spec with "
+                    + $"\"swarmctl service rollback {name}\"{retry}",
+                ServicePhase.Paused => $"Fix the service {how}{retry}",
                 _ => "",
             };
     }
@@ -242,7 +242,7 @@ public sealed record ServiceStory(
         }
 
         return $"Check the {(canaries.Length == 1 ? "canary" : "canaries")} {NameText.List([.. canaries.Select(static s => s.Name)])}. "
-            + $"Read the output of {first.Name} with \"swarmctl task logs {first.TaskId}\"";
+            + $"View the output of {first.Name} with \"swarmctl task logs {first.TaskId}\"";
     }
 
     private static string Summarize(Service service, ServiceProgress progress)
@@ -255,7 +255,7 @@ public sealed record ServiceStory(
         string update = progress.Phase switch
         {
             ServicePhase.Paused => $", and the update is paused: {progress.Reason}",
-            ServicePhase.RolledBack => $". The cluster restored the previous spec: {progress.Reason}",
+            ServicePhase.RolledBack => $". The service was rolled back: {progress.Reason}",
             ServicePhase.Canary => $", {progress.Updated} of them with the new spec: {progress.Reason}",
             _ when service.UpdateStatus?.State == UpdateStatus.Types.UpdateState.Updating =>
                 $", and {progress.Updated} of them have the new spec: an update is in progress",
@@ -274,7 +274,7 @@ public sealed record ServiceStory(
         }
         else if (BatchJobRuns.HasCompletedBeforeBackup(batchJob))
         {
-            run = "the batch job was complete when its backup was made";
+            run = "the batch job had completed before the backup was taken";
         }
         else
         {

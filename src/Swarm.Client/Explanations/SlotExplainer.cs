@@ -46,7 +46,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         Node? draining = condition == SlotCondition.Starting ? null : FindDrainingNode(slot, task);
         if (draining is not null)
         {
-            summary += $". The previous task still runs on {NameText.Of(draining)}, at most until the deadline of its drain";
+            summary += $". The previous task is still running on {NameText.Of(draining)}, until the drain deadline at the latest";
         }
 
         ClusterTask? failed = condition is SlotCondition.Running or SlotCondition.Completed
@@ -79,7 +79,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
         if (draining is not null && advice.Length > 0)
         {
-            advice += $". Or stop all tasks on the node now, with \"swarmctl node drain {NameText.Of(draining)} --deadline 0s\"";
+            advice += $". Or stop all tasks on the node now with \"swarmctl node drain {NameText.Of(draining)} --deadline 0s\"";
         }
 
         // A waiting task's status timestamp resets whenever the reason changes, so use its creation time.
@@ -151,28 +151,28 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             _ when state.IsTerminal() => DescribeEnd(slot, task, node),
             _ when task.DesiredState > TaskState.Complete => (
                 SlotCondition.Stopping,
-                $"must stop on {node}, and has not ended yet" + (ErrorOf(task) is { Length: > 0 } error ? $": {error}" : "")
+                $"is stopping on {node}, but has not exited yet" + (ErrorOf(task) is { Length: > 0 } error ? $": {error}" : "")
             ),
-            TaskState.Running => (SlotCondition.Running, $"runs on {node}"),
+            TaskState.Running => (SlotCondition.Running, $"is running on {node}"),
             TaskState.Pending => (SlotCondition.Waiting, DescribePending(task, obstacles)),
             < TaskState.Assigned => (
                 SlotCondition.Waiting,
                 TaskReasons.Of(task) is { Length: > 0 } reason
-                    ? $"does not have a node yet: {reason}"
-                    : "is new, and does not have a node yet"
+                    ? $"has not been assigned to a node yet: {reason}"
+                    : "is new and has not been assigned to a node yet"
             ),
             _ when nodes.Find(task.NodeId) is { Status.State: not NodeStatus.Types.State.Ready } => (
                 SlotCondition.Waiting,
-                $"is assigned to {node}, but this node is not READY"
+                $"is assigned to {node}, which is not READY"
             ),
             TaskState.Ready when blocked is not null => (
                 SlotCondition.Waiting,
-                $"is prepared on {node}, but cannot start: it waits for {blocked}"
+                $"is prepared on {node}, but cannot start: it is waiting for {blocked}"
             ),
             _ when IsReadyToStart(task) => (SlotCondition.Waiting, DescribeReady(slot, task, node)),
             _ when slot.Exists(static t => t.IsBeingReplaced() && t.DesiredState <= TaskState.Running) => (
                 SlotCondition.Starting,
-                $"{DescribeStart(task, node)}. The previous task runs until then"
+                $"{DescribeStart(task, node)}. The previous task will keep running until then"
             ),
             _ => (SlotCondition.Starting, DescribeStart(task, node)),
         };
@@ -184,7 +184,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         string end = $"{AttemptExplainer.EndOf(task)} on {node}";
         if (task.ObservedState() == TaskState.Shutdown)
         {
-            return (SlotCondition.Stopped, $"{end}, because it is no longer needed");
+            return (SlotCondition.Stopped, $"{end} because it is no longer needed");
         }
 
         if (TaskSettings.IsStandalone(task))
@@ -193,39 +193,39 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         }
 
         return ServiceFailures.LimitOf(slot) is { } limit
-            ? (SlotCondition.Stopped, $"{end}, and is not restarted, because {limit}{reason}")
-            : (SlotCondition.Waiting, $"{end}, and does not have a replacement yet{reason}");
+            ? (SlotCondition.Stopped, $"{end} and will not be restarted because {limit}{reason}")
+            : (SlotCondition.Waiting, $"{end} and has not been replaced yet{reason}");
     }
 
     private string DescribePending(ClusterTask task, IReadOnlyList<NodeObstacle> obstacles)
     {
         if (PendingReason.Has(task, PlacementReason.DataNotAvailable))
         {
-            return $"waits, because {TaskReasons.Of(task)}";
+            return $"is waiting because {TaskReasons.Of(task)}";
         }
 
         int candidates = task.NodeId.Length > 0 ? 1 : nodes.Nodes.Count;
         if (candidates == 0)
         {
-            return "waits, because the cluster has no nodes";
+            return "is waiting because the cluster has no nodes";
         }
 
         if (obstacles.Count == candidates && candidates == 1)
         {
-            return "waits, because its only possible node cannot run it";
+            return "is waiting because its only possible node cannot run it";
         }
 
         if (obstacles.Count == candidates)
         {
-            return string.Create(CultureInfo.InvariantCulture, $"waits, because none of the {candidates} nodes can run it");
+            return string.Create(CultureInfo.InvariantCulture, $"is waiting because none of the {candidates} nodes can run it");
         }
 
         if (TaskReasons.Of(task) is { Length: > 0 } reason)
         {
-            return $"waits for a node: {reason}";
+            return $"is waiting for a node: {reason}";
         }
 
-        return "waits for a node";
+        return "is waiting for a node";
     }
 
     private string DescribeReady(List<ClusterTask> slot, ClusterTask task, string node)
@@ -237,21 +237,21 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         ClusterTask[] earlier = [.. slot.Where(t => t.Id != task.Id && nodes.Find(t.NodeId)?.HasLost(t) != true)];
         if (services.Count > 0 && earlier.Length == 0)
         {
-            return $"{ready}, and starts after {string.Join(" and ", services)}";
+            return $"{ready} and will start after {string.Join(" and ", services)}";
         }
 
         if (Array.Exists(earlier, static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()))
         {
             // With start-first, the previous task stops only after this one starts.
             return Array.Exists(earlier, static t => t.MustRun())
-                ? $"{ready}, and will replace the previous task"
-                : $"{ready}, and starts when the previous task has stopped";
+                ? $"{ready} and will replace the previous task"
+                : $"{ready} and will start once the previous task has stopped";
         }
 
         double seconds = Math.Ceiling((TaskReasons.CreatedAt(task) + task.GetRestartDelay() - now).TotalSeconds);
         return seconds > 0
-            ? string.Create(CultureInfo.InvariantCulture, $"{ready}, and starts in {seconds} s, after its restart delay")
-            : $"{ready}, and starts soon";
+            ? string.Create(CultureInfo.InvariantCulture, $"{ready} and will start in {seconds} s, after its restart delay")
+            : $"{ready} and will start soon";
     }
 
     // An active task can have an error, because the node retries transient failures.
@@ -260,14 +260,14 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     private static string DescribeStart(ClusterTask task, string node) =>
         task.ObservedState() switch
         {
-            _ when ErrorOf(task) is { Length: > 0 } error => $"does not start on {node} yet, and the node tries again: {error}",
-            TaskState.Assigned or TaskState.Accepted => $"is assigned to {node}, which has not started to prepare it",
+            _ when ErrorOf(task) is { Length: > 0 } error => $"has not started on {node} yet, and the node is retrying: {error}",
+            TaskState.Assigned or TaskState.Accepted => $"is assigned to {node}, which has not started preparing it",
             TaskState.Preparing when task.Spec?.Container is { } container =>
                 $"is being prepared on {node}: the node needs the image {container.Image}",
             TaskState.Preparing => $"is being prepared on {node}",
             TaskState.Starting when task.Spec?.Container?.Healthcheck is { Test.Count: > 0 } =>
-                $"starts on {node}, and runs as soon as its health check succeeds",
-            _ => $"starts on {node}",
+                $"is starting on {node} and waiting for its health check to pass",
+            _ => $"is starting on {node}",
         };
 
     private string NameOf(ClusterTask task)

@@ -40,11 +40,11 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
         {
             { IsBatchJob: true, Phase: ServicePhase.Stopped } => (
                 $"batch job {name}, which has failed: {progress.Reason}",
-                $"Correct the batch job {name}, and run it again with \"swarmctl service update {name} --force\""
+                $"Fix the batch job {name} and rerun it with \"swarmctl service update {name} --force\""
             ),
             { IsBatchJob: false, Running: 0, Phase: ServicePhase.Stopped } => (
                 $"service {name}, which has stopped: {progress.Reason}",
-                $"Correct the service {name}, and start it again with \"swarmctl service update {name} --force\""
+                $"Fix the service {name} and restart it with \"swarmctl service update {name} --force\""
             ),
             { IsBatchJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } => (
                 $"service {name}, which has 0 replicas",
@@ -52,7 +52,7 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
             ),
             { IsBatchJob: false, Running: 0, Reason.Length: > 0 } => (
                 $"service {name}, which has no running task",
-                $"Find the reason with \"swarmctl service why {name}\""
+                $"Find out why with \"swarmctl service why {name}\""
             ),
             _ => null,
         };

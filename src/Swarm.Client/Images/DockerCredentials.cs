@@ -111,7 +111,7 @@ public static class DockerCredentials
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"Docker's configuration needs the program {program}, but it does not start: {e.Message}. Install it, or run 'docker login' again.",
+                $"the Docker credential helper {program} failed to start: {e.Message}. Install it, or run 'docker login' again.",
                 e
             );
         }

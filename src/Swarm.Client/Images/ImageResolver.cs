@@ -109,7 +109,7 @@ public sealed class ImageResolver : IDisposable
             HttpStatusCode.NotFound => new(SwarmErrorCode.NotFound, $"the registry {name.Registry} has no image {image}"),
             HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(
                 SwarmErrorCode.NotFound,
-                $"the registry {name.Registry} has no image {image}, or it needs other credentials"
+                $"the registry {name.Registry} has no image {image}, or requires different credentials"
             ),
             _ => new(SwarmErrorCode.Unavailable, $"the registry {name.Registry} returned no digest for {image} (status {(int)status})"),
         };

@@ -130,5 +130,5 @@ public class RebalanceOperations
         }
     }
 
-    private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader cannot move running tasks");
+    private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader does not support rebalancing");
 }

@@ -67,7 +67,7 @@ internal sealed class FileCollector(RunOptions options)
             _ when _entries >= MaxEntries => $"the limit of {MaxEntries} entries",
             _ when file.Length > options.MaxCollectedBytes - _bytes => $"RunOptions.MaxCollectedBytes ({options.MaxCollectedBytes})",
             _ when file.Length > Array.MaxLength && options.OutputDirectory is null =>
-                "the size of an array. Set RunOptions.OutputDirectory",
+                "the maximum array size. Set RunOptions.OutputDirectory",
             _ => null,
         };
 

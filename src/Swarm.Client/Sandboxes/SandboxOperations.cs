@@ -11,7 +11,7 @@ namespace Swarm.Client;
 /// <summary>Creates, finds and removes sandboxes and warm pools. IDs are case-sensitive and always match exactly. Thread-safe.</summary>
 public class SandboxOperations
 {
-    private const string Unsupported = "the leader cannot manage runs or sandboxes";
+    private const string Unsupported = "the leader does not support runs or sandboxes";
 
     private readonly ApiCalls _calls;
     private readonly SwarmClient _client;

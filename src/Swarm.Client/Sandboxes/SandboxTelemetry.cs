@@ -19,7 +19,7 @@ internal static class SandboxTelemetry
     private static readonly Histogram<double> Duration = Meter.CreateHistogram(
         "swarm.sandbox.operation.duration",
         "s",
-        "Time that a caller waited for a run, a command or a ready sandbox",
+        "Time spent waiting for a run, a command or a ready sandbox",
         advice: new InstrumentAdvice<double>
         {
             HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 600, 3600],

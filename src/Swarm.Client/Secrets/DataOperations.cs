@@ -207,8 +207,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the cluster manages the secret {latest.Name}, so you cannot update it: to replace its key, remove it. "
-                        + $"To use your own certificate, set the label {GatewayLabels.Certificate} of the service"
+                    $"the cluster manages the secret {latest.Name}, so you cannot update it: to replace its key, remove it. To use your "
+                        + $"own certificate, set the service label {GatewayLabels.Certificate}"
                 );
             }
 
@@ -217,8 +217,8 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the name {next.ObjectName} of the new version has more than {SwarmNames.MaxSecretName} characters: "
-                        + $"create a {KindName} with a shorter name"
+                    $"the new version's name, {next.ObjectName}, is longer than {SwarmNames.MaxSecretName} characters: create a {KindName} "
+                        + "with a shorter name"
                 );
             }
 

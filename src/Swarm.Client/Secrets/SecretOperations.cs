@@ -64,7 +64,7 @@ public class SecretOperations : DataOperations<Secret, SecretSpec, Filters>
         latest.Spec.Driver is { } driver
             ? throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the driver {driver.Name} provides the data of this secret: change the data there"
+                $"this secret's data comes from the driver {driver.Name}: change it there"
             )
             : new()
             {

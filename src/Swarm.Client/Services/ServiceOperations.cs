@@ -261,7 +261,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         var request = new PromoteRequest { ServiceId = service.Id, SpecVersion = service.SpecVersion?.Index ?? 0 };
         PromoteResponse response = await CallAsync(
             Calls.Revisions.PromoteAsync(request, cancellationToken: cancellationToken),
-            "the leader has no canaries"
+            "the leader does not support canaries"
         );
         return new ServiceHandle(this, response.Service);
     }
@@ -294,7 +294,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
 
         ForgetDataResponse response = await CallAsync(
             Calls.DataLocations.ForgetAsync(request, cancellationToken: cancellationToken),
-            "the leader keeps no task with its data"
+            "the leader does not support pinning tasks to their data"
         );
         return response.Locations;
     }

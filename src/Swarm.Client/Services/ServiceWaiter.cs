@@ -157,7 +157,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             {
                 throw new SwarmException(
                     SwarmErrorCode.DeadlineExceeded,
-                    $"the service is removed, but its task {ObjectNaming.GetName(running)} still runs after {Seconds(waited)} s. "
+                    $"the service was removed, but its task {ObjectNaming.GetName(running)} is still running after {Seconds(waited)} s. "
                         + $"Check whether node {running.NodeId} is READY"
                 );
             }

@@ -79,8 +79,8 @@ public sealed class ServiceHistory
         Revisions.FirstOrDefault(r => r.Number == number)
         ?? throw new SwarmException(
             SwarmErrorCode.NotFound,
-            $"service {Service.Spec?.Annotations?.Name} has no revision {number}: "
-                + $"its history has the revisions {string.Join(", ", Revisions.Select(static r => r.Number))}"
+            $"service {Service.Spec?.Annotations?.Name} has no revision {number}: the available revisions are "
+                + $"{string.Join(", ", Revisions.Select(static r => r.Number))}"
         );
 
     /// <summary>Compares the specs of two revisions.</summary>

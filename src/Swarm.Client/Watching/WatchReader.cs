@@ -46,7 +46,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
                     return changes;
                 }
 
-                error = new SwarmException(SwarmErrorCode.Unavailable, "the manager ended the watch");
+                error = new SwarmException(SwarmErrorCode.Unavailable, "the manager closed the watch stream");
             }
             catch (RpcException e)
             {

@@ -137,7 +137,7 @@ internal static class ContainerConverter
         bool isDisabled = check.Flag("disable");
         if (isDisabled && check.List("test").Count > 0)
         {
-            throw check.Reject("the health check is disabled, but it has a test: remove one of the keys disable and test");
+            throw check.Reject("the health check is disabled, but it has a test: remove either disable or test");
         }
 
         ComposeMap values = isDisabled ? ComposeMap.Empty : check;

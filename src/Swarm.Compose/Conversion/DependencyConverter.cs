@@ -66,7 +66,7 @@ internal static class DependencyConverter
         {
             scope.Warn(
                 dependency.At,
-                $"the restart policy of {dependency.Key} starts it again each time it has completed: use restart: on-failure"
+                $"the restart policy of {dependency.Key} restarts it every time it completes: use restart: on-failure"
             );
         }
     }

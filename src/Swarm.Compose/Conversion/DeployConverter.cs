@@ -42,7 +42,7 @@ internal static class DeployConverter
         ulong replicas = deploy.Parse("replicas", ComposeText.ParseNumber, 1UL);
         if (mode is "global" or "global-job" && deploy.Find("replicas") is { } given)
         {
-            throw given.Reject($"the mode {mode} has one task on each node: remove this key, or use another mode");
+            throw given.Reject($"mode {mode} runs one task per node: remove this key, or use another mode");
         }
 
         builder.Mode(mode, replicas);

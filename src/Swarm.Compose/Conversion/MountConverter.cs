@@ -23,7 +23,7 @@ internal static class MountConverter
     {
         if (mount.Find("type") is ComposeScalar { Text: "image" } image)
         {
-            throw image.Reject("services cannot mount images: copy the files into the image of the service, or use configs");
+            throw image.Reject("services cannot mount images: copy the files into the service's image, or use configs");
         }
 
         MountType type = Enum.Parse<MountType>(mount.Text("type"), ignoreCase: true);
@@ -43,8 +43,8 @@ internal static class MountConverter
         {
             scope.Warn(
                 mount.At,
-                "tools find the cluster at this socket only on nodes that run 'swarmd --docker-api ADDRESS'. On other nodes, "
-                    + "it belongs to the Docker Engine, which knows no cluster"
+                "this socket exposes the cluster only on nodes that run 'swarmd --docker-api ADDRESS'. On other nodes, it belongs to the "
+                    + "Docker Engine, which is unaware of the cluster"
             );
         }
 
@@ -54,13 +54,13 @@ internal static class MountConverter
                 SetVolume(mount, converted, names);
                 break;
             case MountType.Volume when mount.Map("volume") is { Entries: [var option, ..] }:
-                scope.Warn(option.At, "this key is ignored: a volume without a name has no options, as with docker stack deploy");
+                scope.Warn(option.At, "this key is ignored: an anonymous volume has no options, as with docker stack deploy");
                 break;
             case MountType.Cluster:
                 converted.Source = GetClusterVolume(mount, names);
                 break;
             case MountType.Tmpfs when converted.Source.Length > 0:
-                throw mount.Reject("a mount of the type tmpfs has no source: remove this key");
+                throw mount.Reject("a tmpfs mount cannot have a source: remove this key");
             case MountType.Tmpfs when mount.Map("tmpfs") is { } options:
                 converted.TmpfsOptions = new Mount.Types.TmpfsOptions
                 {
@@ -88,7 +88,7 @@ internal static class MountConverter
         string source = mount.Text("source");
         if (source.Length == 0)
         {
-            throw mount.Reject("the name of the volume is missing: add the key source");
+            throw mount.Reject("the volume name is missing: add the source key");
         }
 
         if (source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal))
@@ -114,7 +114,7 @@ internal static class MountConverter
     {
         if (!isPossible && mount.Find(section) is { } options)
         {
-            throw options.Reject($"these options work only for mounts of the type {section}, not {mount.Text("type")}");
+            throw options.Reject($"these options apply only to mounts of type {section}, not {mount.Text("type")}");
         }
     }
 

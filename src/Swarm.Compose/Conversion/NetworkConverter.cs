@@ -101,7 +101,8 @@ internal static class NetworkConverter
         {
             scope.Warn(
                 network.At,
-                $"with the driver {spec.DriverConfig.Name}, services reach each other only on the same node. Remove the driver to connect all nodes"
+                $"with the driver {spec.DriverConfig.Name}, services can reach each other only on the same node. Remove the driver to "
+                    + "connect all nodes"
             );
         }
 

@@ -59,7 +59,7 @@ internal static class ProcessConverter
         );
         foreach (ComposeEntry entry in unsupportedEntries)
         {
-            scope.Warn(entry.At, "this key is ignored: it works only for containers");
+            scope.Warn(entry.At, "this key is ignored: it applies only to containers");
         }
 
         new ServiceBuilder(spec).Process(builder =>
@@ -96,7 +96,7 @@ internal static class ProcessConverter
             }
             else
             {
-                scope.Warn(mount.At, "this mount is ignored: a process uses the files of its node");
+                scope.Warn(mount.At, "this mount is ignored: a process uses its node's file system");
             }
         }
     }

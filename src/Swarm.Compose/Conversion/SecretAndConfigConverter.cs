@@ -87,7 +87,7 @@ internal static class SecretAndConfigConverter
         {
             throw data.Reject(
                 given.Length == 0
-                    ? "the data is missing: add the key file or environment, or external: true if the object exists already"
+                    ? "the data is missing: add a file or environment key, or external: true if the object already exists"
                     : $"use only one of the keys {string.Join(" and ", given)}"
             );
         }

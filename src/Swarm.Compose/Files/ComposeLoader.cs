@@ -119,7 +119,7 @@ internal sealed class ComposeLoader
                         }
 
                         throw own.Reject(
-                            $"{added.At.File} in line {added.At.Line} has the same key, and this file includes it: rename one of them"
+                            $"{added.At.File} is included by this file and defines the same key on line {added.At.Line}: rename one of them"
                         );
                     }
 
@@ -211,7 +211,7 @@ internal sealed class ComposeLoader
             if (isMissing && ((ComposeMap)dependency.Value).Parse("required", ComposeText.ParseFlag, true))
             {
                 throw dependency.Value.Reject(
-                    $"{dependency.Key} belongs to a profile that is not selected: select one of its profiles, too"
+                    $"{dependency.Key} belongs to a profile that is not selected: also select one of its profiles"
                 );
             }
         }

@@ -233,7 +233,7 @@ internal sealed class ComposeScope
     }
 
     private string ExpandText(ComposePosition at, string text, Func<string, string?> find) =>
-        new VariableInterpolation(at, find, name => Warn(at, $"the variable {name} is not set, so an empty text replaces it")).Expand(text);
+        new VariableInterpolation(at, find, name => Warn(at, $"the variable {name} is not set, so an empty string is used")).Expand(text);
 
     private byte[]? TryReadData(string path)
     {

@@ -39,7 +39,7 @@ internal static class DeployShape
                             new() { ["discrete_resource_spec"] = Shapes.Keys(new() { ["kind"] = Shapes.Text, ["value"] = Shapes.Number }) }
                         )
                     ),
-                    ["devices"] = Shapes.Ignored("declare the devices as resources of their nodes, and use generic_resources"),
+                    ["devices"] = Shapes.Ignored("declare the devices as node resources, and use generic_resources"),
                 }
             ),
         }
@@ -90,7 +90,7 @@ internal static class DeployShape
             && !attribute.Text.StartsWith("engine.labels.", StringComparison.OrdinalIgnoreCase)
         )
         {
-            scope.Warn(node.At, "this preference has no effect: only labels have one, such as node.labels.zone");
+            scope.Warn(node.At, "this preference has no effect: only labels are supported, such as node.labels.zone");
         }
 
         return node;

@@ -77,7 +77,7 @@ internal static class EnvironmentFileShape
 
                 if (unusual is not null)
                 {
-                    scope.Warn(variable.At, $"the {unusual} a part of the value of {variable.Key}, as with docker stack deploy");
+                    scope.Warn(variable.At, $"the {unusual} part of the value of {variable.Key}, as with docker stack deploy");
                 }
 
                 variables = variables.With(variable.Key, new ComposeScalar(variable.At, scope.Escape(value)));

@@ -28,7 +28,7 @@ internal static class FileShape
                 new()
                 {
                     ["driver"] = Shapes.Text,
-                    ["options"] = Shapes.Ignored("the cluster itself selects the addresses"),
+                    ["options"] = Shapes.Ignored("the cluster assigns the addresses"),
                     ["config"] = Shapes.List(
                         Shapes.Keys(
                             new()

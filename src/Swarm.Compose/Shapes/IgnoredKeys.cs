@@ -5,7 +5,7 @@ namespace Swarm.Compose;
 internal static class IgnoredKeys
 {
     private const string Limits = "use deploy.resources";
-    private const string NodeOnly = "it works only for containers on one machine";
+    private const string NodeOnly = "it applies only to standalone containers";
 
     private static readonly Dictionary<string, string> _reasons = new(StringComparer.Ordinal)
     {
@@ -16,7 +16,7 @@ internal static class IgnoredKeys
         ["cgroup"] = NodeOnly,
         ["cgroup_parent"] = NodeOnly,
         ["cgroupns_mode"] = NodeOnly,
-        ["container_name"] = "a service can have several containers, and the cluster selects their names",
+        ["container_name"] = "a service can have several containers, and the cluster assigns their names",
         ["cpu_count"] = Limits,
         ["cpu_percent"] = Limits,
         ["cpu_period"] = Limits,
@@ -28,13 +28,13 @@ internal static class IgnoredKeys
         ["develop"] = NodeOnly,
         ["device_cgroup_rules"] = NodeOnly,
         ["domainname"] = "use hostname",
-        ["expose"] = "services in the same network reach all ports of each other",
+        ["expose"] = "services on the same network can already reach all of each other's ports",
         ["external_links"] = "use a network that both services join",
-        ["gpus"] = "declare the devices as resources of their nodes, and use deploy.resources.reservations.generic_resources",
+        ["gpus"] = "declare the devices as node resources, and use deploy.resources.reservations.generic_resources",
         ["ipc"] = NodeOnly,
         ["label_file"] = "use labels",
-        ["links"] = "services in the same network find each other by their names",
-        ["mac_address"] = "the cluster selects the addresses of tasks",
+        ["links"] = "services on the same network can already resolve each other by name",
+        ["mac_address"] = "the cluster assigns task addresses",
         ["mem_swappiness"] = Limits,
         ["memswap_limit"] = Limits,
         ["models"] = NodeOnly,
@@ -45,11 +45,11 @@ internal static class IgnoredKeys
         ["pre_stop"] = NodeOnly,
         ["provider"] = NodeOnly,
         ["pull_refresh_after"] = "the nodes pull an image if they do not have it",
-        ["shm_size"] = "use a volume of the type tmpfs at /dev/shm",
+        ["shm_size"] = "use a tmpfs mount at /dev/shm",
         ["use_api_socket"] = NodeOnly,
         ["userns_mode"] = NodeOnly,
         ["uts"] = NodeOnly,
-        ["volume_driver"] = "use the key driver of the volume",
+        ["volume_driver"] = "use the volume's driver key",
         ["volumes_from"] = "use volumes that both services mount",
     };
 

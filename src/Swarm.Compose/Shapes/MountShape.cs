@@ -78,7 +78,9 @@ internal static partial class MountShape
         Match parts = Parts().Match(scalar.Text);
         if (!parts.Success)
         {
-            throw scalar.Reject($"\"{scalar.Text}\" is not a mount: use SOURCE:TARGET or SOURCE:TARGET:ro, such as data:/var/lib/data");
+            throw scalar.Reject(
+                $"\"{scalar.Text}\" is not a valid mount: use SOURCE:TARGET or SOURCE:TARGET:ro, such as data:/var/lib/data"
+            );
         }
 
         string source = parts.Groups["source"].Value;
@@ -140,7 +142,7 @@ internal static partial class MountShape
                 case "noexec" or "nosuid" or "nodev":
                     break; // The engine always sets them.
                 default:
-                    scope.Warn(scalar.At, $"the option {option} is ignored: services can only set size, mode and ro for memory");
+                    scope.Warn(scalar.At, $"the option {option} is ignored: services can set only size, mode and ro on a tmpfs mount");
                     break;
             }
         }

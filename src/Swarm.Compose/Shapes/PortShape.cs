@@ -22,7 +22,7 @@ internal static class PortShape
             ["mode"] = Shapes.OneOf("ingress", "host"),
             ["host_ip"] = Shapes.Value(SpecText.ParseAddress),
             ["name"] = Shapes.Text,
-            ["app_protocol"] = Shapes.Ignored("a port forwards all data"),
+            ["app_protocol"] = Shapes.Ignored("published ports forward traffic regardless of the application protocol"),
         }
     );
 
@@ -56,7 +56,7 @@ internal static class PortShape
         {
             scope.Warn(
                 node.At,
-                "only the first port of this range is published: use a text such as 8080-8081:80-81 to publish several ports"
+                "only the first port of this range is published: use a string such as 8080-8081:80-81 to publish several ports"
             );
             published = new ComposeScalar(node.At, published.Text[..dash]);
         }

@@ -52,12 +52,12 @@ internal static class ServiceShape
         {
             ["aliases"] = Shapes.Texts,
             ["driver_opts"] = Shapes.Labels,
-            ["ipv4_address"] = Shapes.Ignored("the cluster selects the addresses of tasks"),
-            ["ipv6_address"] = Shapes.Ignored("the cluster selects the addresses of tasks"),
-            ["link_local_ips"] = Shapes.Ignored("the cluster selects the addresses of tasks"),
-            ["mac_address"] = Shapes.Ignored("the cluster selects the addresses of tasks"),
-            ["interface_name"] = Shapes.Ignored("the node selects the names of interfaces"),
-            ["priority"] = Shapes.Ignored("the node connects the networks in the order of their names"),
+            ["ipv4_address"] = Shapes.Ignored("the cluster assigns task addresses"),
+            ["ipv6_address"] = Shapes.Ignored("the cluster assigns task addresses"),
+            ["link_local_ips"] = Shapes.Ignored("the cluster assigns task addresses"),
+            ["mac_address"] = Shapes.Ignored("the cluster assigns task addresses"),
+            ["interface_name"] = Shapes.Ignored("the node assigns interface names"),
+            ["priority"] = Shapes.Ignored("the node connects networks in name order"),
             ["gw_priority"] = Shapes.Ignored("the node selects the gateway"),
         }
     );
@@ -67,7 +67,7 @@ internal static class ServiceShape
         {
             ["condition"] = Shapes.OneOf("service_started", "service_healthy", "service_completed_successfully"),
             ["required"] = Shapes.Flag,
-            ["restart"] = Shapes.Ignored("a service continues while another service restarts"),
+            ["restart"] = Shapes.Ignored("a service keeps running when its dependency restarts"),
         }
     );
 
@@ -125,7 +125,7 @@ internal static class ServiceShape
         ["network_mode"] = static (node, scope) =>
             node is ComposeScalar { Text: "none" }
                 ? node
-                : Shapes.Ignored("use networks. For the network of the node, add an external network with the name host")(node, scope),
+                : Shapes.Ignored("use networks. For host networking, add an external network named host")(node, scope),
         ["networks"] = static (node, scope) => ReadNames(node, _network, scope),
         ["ports"] = PortShape.List,
         ["volumes"] = MountShape.List,
@@ -191,7 +191,7 @@ internal static class ServiceShape
             string address = host.Text[(separator + 1)..].Trim('[', ']');
             return separator > 0 && address.Length > 0
                 ? new ComposeScalar(host.At, $"{host.Text[..separator]}:{address}")
-                : throw host.Reject($"\"{host.Text}\" is not a host: use NAME:ADDRESS, such as database:10.0.0.5");
+                : throw host.Reject($"\"{host.Text}\" is not a valid host entry: use NAME:ADDRESS, such as database:10.0.0.5");
         }
     }
 

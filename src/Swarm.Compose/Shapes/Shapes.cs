@@ -261,7 +261,7 @@ internal static class UnknownKeys
         string key = unknown[0].Key;
         string? similar = SpecText.FindSimilar(key, known, MaxDifference);
         string advice = similar is null ? "" : $": use {similar}";
-        string others = string.Join(", ", unknown.Skip(1).Select(static e => $"{e.Key} in line {e.At.Line}"));
-        return ComposeRules.UnknownKey.Rejection(unknown[0].At, advice + (others.Length > 0 ? $". More unknown keys: {others}" : ""));
+        string others = string.Join(", ", unknown.Skip(1).Select(static e => $"{e.Key} on line {e.At.Line}"));
+        return ComposeRules.UnknownKey.Rejection(unknown[0].At, advice + (others.Length > 0 ? $". Other unknown keys: {others}" : ""));
     }
 }

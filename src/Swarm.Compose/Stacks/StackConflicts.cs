@@ -34,7 +34,7 @@ internal static class StackConflicts
             string name = spec.Annotations.Name;
             if (deployed.FindService(name) is { } stored && stored.Spec.ModeCase != spec.ModeCase)
             {
-                throw Reject($"the mode of service {name} cannot change: run 'swarmctl service rm {name}', and deploy the stack again");
+                throw Reject($"the mode of service {name} cannot change: run 'swarmctl service rm {name}', and redeploy the stack");
             }
 
             if (spec.Task.Networks.FirstOrDefault(n => deployed.FindNetwork(n.Target)?.IsIngress() == true) is { } ingress)
@@ -82,8 +82,8 @@ internal static class StackConflicts
             ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => StartOrder.MustComplete(s.Annotations, o.Annotations.Name)))
                 ?? free.FirstOrDefault()
                 ?? throw Reject(
-                    $"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} exchange their ports: "
-                        + "first deploy the stack without the ports of one of them"
+                    $"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} are swapping ports: first deploy "
+                        + "the stack with one service's ports removed"
                 );
             ordered.Add(next);
             rest.RemoveAll(s => ReferenceEquals(s, next));
@@ -112,8 +112,9 @@ internal static class StackConflicts
             from source in LocalVolumes.GetSources(spec.Task).Intersect(LocalVolumes.GetSources(old.Spec.Task))
             where LocalVolumes.IsShareable(source)
             where !LocalVolumes.GetSources(deployed.FindService(spec.Annotations.Name)?.Spec.Task).Contains(source)
-            select $"{spec.Annotations.Name} would write to the volume {source} beside {name}, which the file no longer contains. Two databases would "
-                + $"damage it. Add --prune to remove {name} first, or --allow-two-writers (in C#: StackDeployOptions.Prune or AllowTwoWriters)";
+            select $"{spec.Annotations.Name} would write to the volume {source} alongside {name}, which is no longer in the file. Two "
+                + $"databases would corrupt it. Add --prune to remove {name} first, or --allow-two-writers (in C#: "
+                + "StackDeployOptions.Prune or AllowTwoWriters)";
         if (conflicts.FirstOrDefault() is { } conflict)
         {
             throw Reject(conflict);
@@ -158,7 +159,7 @@ internal static class StackConflicts
             {
                 throw Reject(
                     $"the subnet {subnet} of network {name} overlaps with network {ObjectNaming.GetName(other)}: use another subnet"
-                        + (deployed.Networks.Contains(other) ? $", or run 'swarmctl stack rm {stack.Name}' and deploy the stack again" : "")
+                        + (deployed.Networks.Contains(other) ? $", or run 'swarmctl stack rm {stack.Name}' and redeploy the stack" : "")
                 );
             }
         }

@@ -58,7 +58,7 @@ public static class StackExtensions
             string name = $"{unused.Kind.ToString().ToLowerInvariant()} {unused.Name}";
             if (await FindUpdateAsync(client, deployed, unused.Id, cancellationToken) is { } service)
             {
-                remaining.Add($"{name} stays until the update of service {service} is complete: then repeat the command");
+                remaining.Add($"{name} was kept because service {service} is still updating: rerun the command when the update completes");
                 continue;
             }
 
@@ -69,7 +69,7 @@ public static class StackExtensions
             }
             catch (SwarmException e)
             {
-                remaining.Add($"{name} stays: {e.Message}");
+                remaining.Add($"{name} was kept: {e.Message}");
             }
         }
 
@@ -170,7 +170,7 @@ public static class StackExtensions
             ? changes
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"some objects of stack {name} were not removed: {string.Join("; ", errors)}"
+                $"some objects in stack {name} were not removed: {string.Join("; ", errors)}"
             );
 
         void Report(IStoreObject item)

@@ -89,7 +89,7 @@ internal sealed class StackImages(StackDeployOptions options)
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.InvalidArgument)
         {
-            _warnings.Add($"{e.Message}. Each node pulls {image} itself, so different nodes can run different versions.");
+            _warnings.Add($"{e.Message}. Each node pulls {image} itself, so different nodes may run different versions.");
             _resolved[image] = null;
             return null;
         }

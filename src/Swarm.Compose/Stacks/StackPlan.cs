@@ -171,9 +171,9 @@ public static class StackPlan
 
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            $"network {desired.Annotations.Name} exists with other values for {changed}, and networks cannot change: "
-                + "use a new key for the network in the file (or a new 'name', if it has one), "
-                + $"or run 'swarmctl stack rm {stack.Name}' and deploy the stack again"
+            $"network {desired.Annotations.Name} already exists with different values for {changed}, and networks cannot be modified: use "
+                + $"a new key for the network in the file (or a new 'name', if it has one), or run 'swarmctl stack rm {stack.Name}' and "
+                + "redeploy the stack"
         );
     }
 

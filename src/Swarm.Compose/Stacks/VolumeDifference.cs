@@ -27,9 +27,9 @@ internal static class VolumeDifference
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the volume {mount.Source} exists with another driver or other driver_opts, and volumes cannot change: use a new key for the "
-                        + $"volume in the file (or a new 'name', if it has one). To use the same name, run 'swarmctl service rm {service}', remove the "
-                        + "volume on its nodes, and deploy the stack again"
+                    $"the volume {mount.Source} already exists with a different driver or driver_opts, and volumes cannot be modified: use "
+                        + "a new key for the volume in the file (or a new 'name', if it has one). To use the same name, run 'swarmctl "
+                        + $"service rm {service}', remove the volume on its nodes, and redeploy the stack"
                 );
             }
         }

@@ -99,7 +99,7 @@ internal static class VariableFile
                 ComposeRules.Value.Require(
                     rest.Length == 0 || rest[0] == '#',
                     at,
-                    $"after the value of {name}, only a comment can follow: remove \"{rest}\""
+                    $"only a comment can follow the value of {name}: remove \"{rest}\""
                 );
                 yield return new(
                     name,

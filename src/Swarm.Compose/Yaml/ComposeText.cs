@@ -30,14 +30,14 @@ internal static class ComposeText
     public static ulong ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
             ? number
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3");
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use an integer such as 3");
 
     /// <summary>Parses a signed integer.</summary>
     /// <returns>The number.</returns>
     public static long ParseSigned(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? number
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3 or -1");
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use an integer such as 3 or -1");
 
     /// <summary>Parses a file mode.</summary>
     /// <param name="text">

@@ -67,7 +67,7 @@ internal sealed class YamlReader
         {
             if (!ReadNode(start, 0).IsNull)
             {
-                throw ComposeRules.Yaml.Rejection(new ComposePosition(_file, (int)next.Start.Line, ""), "the file has a second document");
+                throw ComposeRules.Yaml.Rejection(new ComposePosition(_file, (int)next.Start.Line, ""), "the file has multiple documents");
             }
 
             _parser.Consume<DocumentEnd>();
@@ -164,7 +164,7 @@ internal sealed class YamlReader
     {
         if (!_anchors.TryGetValue(alias.Value.Value, out ComposeNode? node))
         {
-            throw ComposeRules.Yaml.Rejection(at, $"the anchor &{alias.Value.Value} does not exist before this line");
+            throw ComposeRules.Yaml.Rejection(at, $"the anchor &{alias.Value.Value} is not defined before this line");
         }
 
         // Aliases can nest, so add the anchored node's depth to the parser's.

@@ -147,10 +147,10 @@ public static class BatchJobRuns
     {
         if (LabelValues.Find(spec.Annotations, HistoryLabel) is { } text)
         {
-            LabelValues.Require(IsBatchJob(spec), $"the label {HistoryLabel} is only for batch jobs: remove it");
+            LabelValues.Require(IsBatchJob(spec), $"the label {HistoryLabel} applies only to batch jobs: remove it");
             LabelValues.Require(
                 GetHistory(spec.Annotations) is not null,
-                $"the label {HistoryLabel} is \"{text}\": use a whole number from 1 to {MaxHistory}"
+                $"invalid value \"{text}\" for label {HistoryLabel}: use an integer from 1 to {MaxHistory}"
             );
         }
     }

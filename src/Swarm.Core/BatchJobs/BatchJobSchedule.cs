@@ -116,9 +116,9 @@ public static class BatchJobSchedule
 
         LabelValues.Require(
             BatchJobRuns.IsBatchJob(spec),
-            $"the label {first} is only for batch jobs: use the mode replicated-job or global-job, or remove the label"
+            $"the label {first} applies only to batch jobs: use the mode replicated-job or global-job, or remove the label"
         );
-        LabelValues.Require(first == ExpressionLabel, $"the label {first} needs the label {ExpressionLabel} with a cron expression");
+        LabelValues.Require(first == ExpressionLabel, $"the label {first} requires the label {ExpressionLabel} with a cron expression");
         LabelValues.Require(
             LabelValues.Find(spec.Annotations, PausedLabel) is null or "true" or "false",
             $"the label {PausedLabel} must be true or false"
@@ -152,7 +152,7 @@ public static class BatchJobSchedule
 
         if (deadline is { } time)
         {
-            LabelValues.Require(time >= MinDeadline, "the deadline of a schedule must be at least 1s");
+            LabelValues.Require(time >= MinDeadline, "the schedule deadline must be at least 1s");
             labels.Labels[DeadlineLabel] = LabelValues.FormatSeconds(time);
         }
 
@@ -215,7 +215,7 @@ public static class BatchJobSchedule
         };
         if (overlap is null)
         {
-            error = $"the label {OverlapLabel} is \"{word}\": use skip, wait or replace";
+            error = $"invalid value \"{word}\" for label {OverlapLabel}: use skip, wait or replace";
             return false;
         }
 
@@ -224,8 +224,8 @@ public static class BatchJobSchedule
         if (deadline is null)
         {
             error =
-                $"the label {DeadlineLabel} is \"{limit}\": "
-                + $"use a number of seconds from 1 to {LabelValues.FormatSeconds(MaxDeadline)}, without a unit";
+                $"invalid value \"{limit}\" for label {DeadlineLabel}: use a number of seconds from 1 to "
+                    + $"{LabelValues.FormatSeconds(MaxDeadline)}, without a unit";
             return false;
         }
 

@@ -36,7 +36,7 @@ public static class ScheduleRecords
             Outcome.Missed => "missed",
             _ => "skipped",
         };
-        return entry.Reason.Length == 0 ? $"{times}: {outcome}" : $"{times}: {outcome}, because {entry.Reason}";
+        return entry.Reason.Length == 0 ? $"{times}: {outcome}" : $"{times}: {outcome} because {entry.Reason}";
     }
 
     /// <summary>Gets the name of a batch job's schedule resource.</summary>

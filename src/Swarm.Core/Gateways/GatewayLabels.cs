@@ -87,8 +87,8 @@ public static class GatewayLabels
     {
         ArgumentNullException.ThrowIfNull(spec);
         return GatewayPort.IsStickyBehindMesh(spec)
-            ? $"{Sticky} cannot keep a browser with one task of service {spec.Annotations.Name}: gateways reach its tasks only through the routing mesh. "
-                + "Run it as containers, or as processes without a published port and without networks"
+            ? $"{Sticky} cannot pin a browser to one task of service {spec.Annotations.Name}: gateways reach its tasks only through the "
+                + "routing mesh. Run it as containers, or as processes without a published port and without networks"
             : null;
     }
 

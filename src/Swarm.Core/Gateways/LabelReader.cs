@@ -82,26 +82,26 @@ public static class LabelReader
             {
                 GatewayLabels.Host => FindWrongHost(SplitHosts(labels, name)),
                 GatewayLabels.RedirectFrom => FindWrongRedirect(labels),
-                GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a time from 1s to 576h, for example 90s or 5m" : null,
+                GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a duration from 1s to 576h, for example 90s or 5m" : null,
                 GatewayLabels.MaxBody => LabelValues.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
-                GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
-                GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
+                GatewayLabels.Path => IsPath(value) ? null : "use a path prefix, for example /api",
+                GatewayLabels.Port => IsPort(value) ? null : "use a port name, or a port number from 1 to 65535",
                 GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
                 GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _)
                     ? null
                     : "use true or false",
                 GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
-                _ => $"there is no such label. All labels are: {string.Join(", ", All)}",
+                _ => $"there is no such label. The supported labels are: {string.Join(", ", All)}",
             };
             if (rule is not null)
             {
-                return $"the label {name} is \"{value}\": {rule}";
+                return $"invalid value \"{value}\" for label {name}: {rule}";
             }
         }
 
         return labels.ContainsKey(GatewayLabels.Host) || labels.ContainsKey(GatewayLabels.Path)
             ? null
-            : $"it has labels for gateways, but neither {GatewayLabels.Host} nor {GatewayLabels.Path}";
+            : $"it has gateway labels, but neither {GatewayLabels.Host} nor {GatewayLabels.Path}";
     }
 
     private static string[] All =>
@@ -130,8 +130,8 @@ public static class LabelReader
             return null;
         }
 
-        string advice = Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode";
-        return $"'{wrong}' is not a host name. {advice}";
+        string advice = Ascii.IsValid(wrong) ? "Separate multiple names with commas" : "Write it in Punycode";
+        return $"'{wrong}' is not a valid host name. {advice}";
     }
 
     private static string? FindWrongRedirect(MapField<string, string> labels)
@@ -140,7 +140,7 @@ public static class LabelReader
         string[] redirected = SplitHosts(labels, GatewayLabels.RedirectFrom);
         if (hosts.Length == 0 || hosts[0].StartsWith('*'))
         {
-            return $"the first name of {GatewayLabels.Host} is the target of the redirects. Set it, without *";
+            return $"redirects go to the first name in {GatewayLabels.Host}. Set it to a name without *";
         }
 
         if (Array.Find(redirected, h => h.StartsWith('*') || hosts.Contains(h)) is { } wrong)

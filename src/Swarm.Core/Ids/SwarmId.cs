@@ -55,7 +55,7 @@ public static class SwarmId
     {
         if (random.Length != RandomBytes)
         {
-            throw new ArgumentException($"An id needs {RandomBytes} random bytes, not {random.Length}.", nameof(random));
+            throw new ArgumentException($"An ID requires {RandomBytes} random bytes, not {random.Length}.", nameof(random));
         }
 
         Span<byte> bytes = stackalloc byte[RandomBytes];

@@ -95,7 +95,7 @@ public sealed class BlockingWorkQueue(string name, int maxThreads, int capacity)
             }
             catch (Exception e)
             {
-                Console.Error.WriteLine($"Unhandled {e.GetType().FullName} on the thread '{name}': {e.StackTrace}");
+                Console.Error.WriteLine($"Unhandled {e.GetType().FullName} on thread '{name}': {e.StackTrace}");
             }
 
             ExecutionContext.Restore(empty);

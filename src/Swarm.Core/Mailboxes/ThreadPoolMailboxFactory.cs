@@ -86,7 +86,7 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
         }
         else
         {
-            Console.Error.WriteLine($"Unhandled exception in the mailbox '{e.MailboxName}': {e.Exception}");
+            Console.Error.WriteLine($"Unhandled exception in mailbox '{e.MailboxName}': {e.Exception}");
         }
     }
 }

@@ -25,8 +25,9 @@ internal sealed class ThreadStarter(Action<Thread> start, Action<string> report)
             if (Interlocked.Exchange(ref _isRefusing, 1) == 0)
             {
                 report(
-                    $"The system refused the thread '{name}', so Swarm uses the thread pool for it. A blocked pool can now cost this host "
-                        + "its lease, and delay its tokens. Raise the limit of threads (pids.max, ulimit -u) or of memory."
+                    $"Failed to start the dedicated thread '{name}', so Swarm is falling back to the thread pool. Thread pool starvation "
+                        + "can now cost this host its lease and delay cancellation. Raise the thread limit (pids.max, ulimit -u) or the "
+                        + "memory limit."
                 );
             }
         }

@@ -61,11 +61,11 @@ public static class AddressPoolRules
         {
             Require(
                 IPNetwork.TryParse(pool, out IPNetwork range),
-                $"'{pool}' is not an address pool: use an address and the prefix length, such as 10.20.0.0/16"
+                $"'{pool}' is not a valid address pool: use CIDR notation, such as 10.20.0.0/16"
             );
             Require(
                 range.BaseAddress.AddressFamily == AddressFamily.InterNetwork,
-                $"the address pool {pool} is not an IPv4 range: remove it, because networks choose their IPv6 subnets without a pool"
+                $"the address pool {pool} is not an IPv4 range: remove it, since IPv6 subnets are not allocated from a pool"
             );
             Require(
                 range.PrefixLength <= subnetSize,

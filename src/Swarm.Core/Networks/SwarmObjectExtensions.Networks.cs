@@ -73,5 +73,5 @@ public static partial class SwarmObjectExtensions
 
     /// <summary>Names an attachment task's container for display, for example <c>container 13f106a1b2c3</c>.</summary>
     public static string DescribeAttachedContainer(this ClusterTask task) =>
-        task.GetAttachedContainerId() is { Length: > 0 } id ? $"container {id}" : "container with an unknown id";
+        task.GetAttachedContainerId() is { Length: > 0 } id ? $"container {id}" : "container with an unknown ID";
 }

@@ -29,7 +29,7 @@ public static class DataPath
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the port for traffic between tasks must be from {MinPort} to {MaxPort}, but it is {port}"
+                $"the data path port must be from {MinPort} to {MaxPort}, but is {port}"
             );
         }
     }

@@ -69,7 +69,10 @@ public static class DrainDeadline
         if (LabelValues.Find(spec.Annotations, Label) is { } text)
         {
             TimeSpan? deadline = Find(spec);
-            LabelValues.Require(deadline >= TimeSpan.Zero && deadline <= Max, $"the deadline of the drain is {text}: use 0s to 720h");
+            LabelValues.Require(
+                deadline >= TimeSpan.Zero && deadline <= Max,
+                $"invalid drain deadline {text}: use a duration from 0s to 720h"
+            );
         }
     }
 }

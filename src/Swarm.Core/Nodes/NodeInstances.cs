@@ -27,7 +27,7 @@ public static class NodeInstances
 
     /// <summary>The error message used when a manager rejects a copy.</summary>
     public const string CopyMessage =
-        "another machine runs with the identity of this node, so this state directory is a copy. Do not put it into disk images";
+        "another machine is running with this node's identity, so this state directory is a copy. Do not include it in disk images";
 
     private const int MaxInstances = 8;
 

@@ -32,11 +32,11 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
     /// <summary>Gets a message that explains the conflict and how to resolve it.</summary>
     public string Problem =>
         Wins
-            ? $"this cluster has stopped its work, because it has found the {(Priority > 0 ? "preferred" : "older")} cluster {Id} "
-                + $"at its peer {Address}. Restore a backup of this cluster into that one, and start the hosts of this one with empty state directories. "
-                + "To keep this cluster instead, run 'swarmctl cluster prefer' in it"
-            : $"the peer {Address} belongs to a second cluster, {Id}, which must stop its work. This cluster continues. "
-                + "Restore a backup of the second cluster into this one, and start its hosts with empty state directories";
+            ? $"this cluster has stopped its work because it found the {(Priority > 0 ? "preferred" : "older")} cluster {Id} at its peer "
+                + $"{Address}. Restore a backup of this cluster into that one, and restart this cluster's hosts with empty state "
+                + "directories. To keep this cluster instead, run 'swarmctl cluster prefer' in it"
+            : $"the peer {Address} belongs to a second cluster, {Id}, which must stop its work. This cluster keeps running. Restore a "
+                + "backup of the second cluster into this one, and start its hosts with empty state directories";
 
     /// <summary>Parses the label, returning null if it is missing or invalid.</summary>
     public static OtherCluster? Find(Annotations? annotations) =>

@@ -82,7 +82,8 @@ public static partial class SwarmObjectExtensions
                 string demote = former.Spec?.DesiredRole == NodeRole.Manager ? $"\"swarmctl node demote {former.Id}\", then " : "";
                 replaced.Add(
                     former.Id,
-                    $"node {newest.Id} has joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm {former.Id}\""
+                    $"node {newest.Id} joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm "
+                        + $"{former.Id}\""
                 );
             }
         }

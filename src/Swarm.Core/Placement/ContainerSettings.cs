@@ -26,7 +26,10 @@ public static class ContainerSettings
     public static bool IsPrivileged(ContainerSpec container)
     {
         string? value = Find(container, PrivilegedLabel);
-        LabelValues.Require(value is null or "true" or "false", $"the label {PrivilegedLabel} is \"{value}\": use true or false");
+        LabelValues.Require(
+            value is null or "true" or "false",
+            $"invalid value \"{value}\" for label {PrivilegedLabel}: use true or false"
+        );
         return value == "true";
     }
 

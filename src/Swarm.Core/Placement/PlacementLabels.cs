@@ -39,11 +39,11 @@ public static class PlacementLabels
     internal static void Validate(Annotations? annotations)
     {
         string strategy = LabelValues.Find(annotations, Strategy) ?? Spread;
-        LabelValues.Require(strategy is Spread or BinPack, $"the label {Strategy} is \"{strategy}\": use {Spread} or {BinPack}");
+        LabelValues.Require(strategy is Spread or BinPack, $"invalid value \"{strategy}\" for label {Strategy}: use {Spread} or {BinPack}");
         string priority = LabelValues.Find(annotations, Priority) ?? "0";
         LabelValues.Require(
             ReadPriority(priority) is not null,
-            $"the label {Priority} is \"{priority}\": use a whole number from -{MaxPriority} to {MaxPriority}"
+            $"invalid value \"{priority}\" for label {Priority}: use an integer from -{MaxPriority} to {MaxPriority}"
         );
     }
 

@@ -47,7 +47,7 @@ public static class RebalanceLabels
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the label {Service} is \"{value}\": use {Never} or {Always}, or remove the label"
+                $"invalid value \"{value}\" for label {Service}: use {Never} or {Always}, or remove the label"
             );
         }
     }

@@ -64,8 +64,8 @@ public static class Canaries
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the canaries of service {name} are not promoted yet, so it accepts no other update. "
-                    + $"First run \"swarmctl service promote {name}\" or \"swarmctl service rollback {name}\""
+                $"service {name} cannot be updated while its canaries are awaiting promotion. First run \"swarmctl service promote "
+                    + $"{name}\" or \"swarmctl service rollback {name}\""
             );
         }
 
@@ -88,11 +88,11 @@ public static class Canaries
         {
             LabelValues.Require(
                 LabelValues.ParseNumber(count, MaxCount) is not null,
-                $"the label {Label} is \"{count}\": use a number of tasks, such as 1"
+                $"invalid value \"{count}\" for label {Label}: use a number of tasks, such as 1"
             );
             LabelValues.Require(
                 !BatchJobRuns.IsBatchJob(spec),
-                "a batch job cannot have canaries, because it has no updates: remove the setting"
+                "a batch job cannot have canaries because it has no rolling updates: remove the setting"
             );
         }
 
@@ -101,11 +101,11 @@ public static class Canaries
             TimeSpan? time = LabelValues.ParseDuration(text);
             LabelValues.Require(
                 time >= TimeSpan.Zero && time <= MaxPromoteAfter,
-                $"the label {PromoteAfterLabel} is \"{text}\": use a time of at most 720h, such as 10m"
+                $"invalid value \"{text}\" for label {PromoteAfterLabel}: use a duration of at most 720h, such as 10m"
             );
             LabelValues.Require(
                 LabelValues.Find(spec.Annotations, Label) is not null,
-                $"there are no canaries to promote after {text}: set their number with --update-canary, or with the label {Label}"
+                $"there are no canaries to promote after {text}: set the canary count with --update-canary or the label {Label}"
             );
         }
     }

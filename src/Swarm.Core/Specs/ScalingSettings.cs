@@ -66,7 +66,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         string time = LabelValues.Find(spec.Annotations, WindowLabel) ?? "5m";
         LabelValues.Require(
             GoDuration.TryParse(time, out TimeSpan window) && window >= TimeSpan.Zero && window <= TimeSpan.FromHours(1),
-            $"the window for scaling is \"{time}\": use a duration from 0s to 1h, such as 5m"
+            $"invalid scaling window \"{time}\": use a duration from 0s to 1h, such as 5m"
         );
         if (LabelValues.Find(spec.Annotations, ReplicasLabel) is not { } range)
         {
@@ -74,7 +74,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         }
 
         (int min, int max) = ParseRange(range);
-        LabelValues.Require(spec.Replicated is not null, "only a replicated service can scale by itself: remove the range of replicas");
+        LabelValues.Require(spec.Replicated is not null, "only a replicated service can autoscale: remove the replica range");
         return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, EndpointLabel) ?? "");
     }
 
@@ -91,12 +91,13 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         string page = settings.MetricsEndpoint;
         LabelValues.Require(
             page.Length == 0 || IsValidEndpoint(page, settings.HasEndpointInTasks),
-            $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals"
+            $"invalid metrics endpoint \"{page}\": use :PORT/PATH for per-task metrics, or a URL without credentials for service-wide "
+                + "totals"
         );
         LabelValues.Require(
             spec.Task?.Resources is { Reservations.MemoryBytes: > 0 } or { Limits.MemoryBytes: > 0 }
                 || !settings.Targets.Any(static t => t is { Source: ScalingTarget.Memory, IsPercent: true }),
-            "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m"
+            "a memory percentage requires a memory reservation or limit: add one, or use a size such as memory=512m"
         );
 
         // Reject configurations in which the service could stop while it has clients, or never wake up again.
@@ -111,7 +112,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         );
         LabelValues.Require(
             !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
-            "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target"
+            "nodes cannot count connections to a host-mode port: use ingress mode, or a minimum of 1 and another target"
         );
         LabelValues.Require(
             hasAddress || hasGateway || !settings.Targets.Any(static t => t.Source == ScalingTarget.Connections),
@@ -119,7 +120,8 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         );
         LabelValues.Require(
             settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
-            "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1"
+            "a port with local=true cannot wake the service because the task may start on another node: remove local=true, or use a "
+                + "minimum of 1"
         );
     }
 
@@ -148,7 +150,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
             {
                 LabelValues.Require(
                     LabelValues.Find(stored?.Annotations, name) == value,
-                    $"there is no label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {EndpointLabel}"
+                    $"unknown label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {EndpointLabel}"
                 );
             }
         }
@@ -158,7 +160,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     {
         (int min, int max) = ScaledReplicas.ParseRange(text) ?? default;
         LabelValues.Require(min <= max, $"the minimum of {min} replicas is above the maximum of {max}: write the smaller number first");
-        LabelValues.Require(max > 0, $"the range of replicas is \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
+        LabelValues.Require(max > 0, $"invalid replica range \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
         return (min, max);
     }
 
@@ -182,7 +184,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         LabelValues.Require(targets.Length <= MaxTargets, $"the service scales on {targets.Length} targets: use at most {MaxTargets}");
         LabelValues.Require(
             targets.DistinctBy(static t => t.Source).Count() == targets.Length,
-            $"the targets \"{text}\" name a source twice: keep one of them"
+            $"the targets \"{text}\" contain the same source twice: remove one"
         );
         return targets;
     }

@@ -48,7 +48,7 @@ public sealed record ScalingTarget(string Source, double Value, bool IsPercent)
             value is not null,
             $"cannot scale on \"{text}\": use cpu=70%, memory=80%, memory=512m, connections=100 or metric=NAME:50"
         );
-        LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use the value above 0 that each task should have");
+        LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use a per-task target greater than 0");
         return new ScalingTarget(source, value.GetValueOrDefault(), isPercent);
     }
 

@@ -90,8 +90,8 @@ public static class RestartBackoff
         TimeSpan? max = GetMaxDelay(annotations);
         LabelValues.Require(
             max is not null,
-            $"the label {MaxDelayLabel} is \"{text}\": "
-                + $"use a number of seconds from 1 to {Format(SwarmDefaults.MaxRestartBackoff)}, without a unit"
+            $"invalid value \"{text}\" for label {MaxDelayLabel}: use a number of seconds from 1 to "
+                + $"{Format(SwarmDefaults.MaxRestartBackoff)}, without a unit"
         );
         TimeSpan first = (policy?.Delay).OrDefault(SwarmDefaults.RestartDelay);
         LabelValues.Require(

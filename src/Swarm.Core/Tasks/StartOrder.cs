@@ -51,7 +51,7 @@ public static class StartOrder
         string[] names = [.. Split(text).Select(GetName)];
         LabelValues.Require(
             names.Length is > 0 and <= MaxServices && Array.TrueForAll(names, static n => SwarmNames.IsServiceName(n)),
-            $"the label {Label} is \"{text}\": use 1 to {MaxServices} names of services, separated by commas"
+            $"invalid value \"{text}\" for label {Label}: use 1 to {MaxServices} service names, separated by commas"
         );
         LabelValues.Require(
             !names.Contains(annotations!.Name, StringComparer.OrdinalIgnoreCase),

@@ -32,7 +32,8 @@ public static class StopDelay
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the label {Label} is \"{text}\": use a number of seconds from 0 to {Format(SwarmDefaults.MaxStopDelay)}, without a unit"
+                $"invalid value \"{text}\" for label {Label}: use a number of seconds from 0 to {Format(SwarmDefaults.MaxStopDelay)}, "
+                    + "without a unit"
             );
         }
     }

@@ -73,7 +73,7 @@ public static class TaskSettings
             if (LabelValues.Find(annotations, label) is { } value)
             {
                 LabelValues.Require(isAllowed, $"the label {label} applies only to runs and sandboxes");
-                LabelValues.Require(isValid(value), $"the label {label} is \"{value}\": use {expected}");
+                LabelValues.Require(isValid(value), $"invalid value \"{value}\" for label {label}: use {expected}");
             }
         }
     }

@@ -76,14 +76,14 @@ public sealed class CronRule
         CronExpression[]? times = ToTimes(expression, CronDialect.Unix, out string detail);
         if (hasSixFields || expression.Contains(EverySecond, StringComparison.OrdinalIgnoreCase) || times is null)
         {
-            string problem = hasSixFields ? "has six fields, but a cron expression has five" : $"is not a cron expression{detail}";
+            string problem = hasSixFields ? "has six fields, but a cron expression has five" : $"is not a valid cron expression{detail}";
             error = $"\"{expression}\" {problem}: use minute, hour, day, month and weekday, such as \"30 3 * * *\", or @daily";
             return false;
         }
 
         if (times.Length == 0)
         {
-            error = $"the cron expression \"{expression}\" has no matching day: change its day or its month";
+            error = $"the cron expression \"{expression}\" never matches a date: change its day or month";
             return false;
         }
 
@@ -140,15 +140,15 @@ public sealed class CronRule
         if (dialect == CronDialect.Unix && SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
         {
             error =
-                $"\"{expression}\" has a number for the weekday, but Quartz and cron count the days differently: use a name, such as MON";
+                $"\"{expression}\" has a number for the weekday, but Quartz and cron number weekdays differently: use a name, such as MON";
             return false;
         }
 
         if (ToTimes(expression, dialect, out string detail) is not { } times)
         {
             error =
-                $"\"{expression}\" is not a cron expression{detail}: use minute, hour, day, month and weekday, such as \"30 3 * * *\". "
-                + "A sixth field is the second, and comes first. For an interval, use \"@every 90s\"";
+                $"\"{expression}\" is not a valid cron expression{detail}: use minute, hour, day, month and weekday, such as "
+                    + "\"30 3 * * *\". An optional sixth field for seconds comes first. For an interval, use \"@every 90s\"";
             return false;
         }
 
@@ -213,7 +213,7 @@ public sealed class CronRule
         zone ??= FindZone(timeZoneName);
         if (zone is null)
         {
-            string advice = OperatingSystem.IsLinux() ? ", and install the package tzdata" : "";
+            string advice = OperatingSystem.IsLinux() ? ", and install the tzdata package" : "";
             error = $"the time zone \"{timeZoneName}\" is unknown on this machine: use a name such as Europe/Vienna{advice}";
             return false;
         }
@@ -268,7 +268,8 @@ public sealed class CronRule
         )
         {
             error =
-                $"\"{expression}\" is not an interval: use whole seconds up to 366 days, such as \"@every 90s\", \"@every 1h30m\" or \"@every 48h\"";
+                $"\"{expression}\" is not a valid interval: use whole seconds up to 366 days, such as \"@every 90s\", \"@every 1h30m\" or "
+                    + "\"@every 48h\"";
             return false;
         }
 

@@ -43,8 +43,8 @@ internal static class LatestVersions
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the label {label} is \"{value}\": use the name of a secret or config at its end, and the value {Value}. "
-                        + "Without the label, the service keeps its version"
+                    $"invalid label {label}=\"{value}\": the key must end with a secret or config name, and the value must be {Value}. "
+                        + "Without the label, the service keeps its current version"
                 );
             }
         }

@@ -99,7 +99,7 @@ public static class LocalVolumes
     {
         LabelValues.RequireKnown(annotations, "swarm.data.", StayLabel);
         string? value = LabelValues.Find(annotations, StayLabel);
-        LabelValues.Require(value is null or "true" or "false", $"the label {StayLabel} is \"{value}\": use true or false");
+        LabelValues.Require(value is null or "true" or "false", $"invalid value \"{value}\" for label {StayLabel}: use true or false");
     }
 
     private static bool IsLocal(Mount mount)

@@ -17,7 +17,7 @@ namespace Swarm.Dashboard.Actions;
 /// <param name="images">Resolves image digests.</param>
 internal sealed class ActionRunner(SwarmClient client, ImageResolver images, TimeProvider time)
 {
-    private const string Changed = "the object has changed since the preview. Check the new preview, and confirm it again";
+    private const string Changed = "the object has changed since the preview. Review the new preview and confirm again";
 
     private readonly WorkActions _work = new(client);
     private readonly SandboxActions _sandboxes = new(client.Sandboxes);
@@ -58,7 +58,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     {
         if (request.Version is null)
         {
-            throw new SwarmException(SwarmErrorCode.OutOfSequence, "the request has no version. Get a preview first, and send its version");
+            throw new SwarmException(SwarmErrorCode.OutOfSequence, "the request has no version. Request a preview first and send its version");
         }
 
         if (request.Version != preview.Version)
@@ -151,9 +151,9 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     private static NodeActions FindNode(ClusterSnapshot state, ActionRequest request) =>
         new(state.Nodes.FirstOrDefault(n => n.Id == request.Id) ?? throw Gone("node"), state);
 
-    private static SwarmException Gone(string kind) => new(SwarmErrorCode.NotFound, $"this {kind} does not exist any longer");
+    private static SwarmException Gone(string kind) => new(SwarmErrorCode.NotFound, $"this {kind} no longer exists");
 
-    private static SwarmException Missing(string field) => new(SwarmErrorCode.InvalidArgument, $"the value '{field}' is missing");
+    private static SwarmException Missing(string field) => new(SwarmErrorCode.InvalidArgument, $"'{field}' is required");
 }
 
 /// <summary>An action with its preview. Immutable.</summary>

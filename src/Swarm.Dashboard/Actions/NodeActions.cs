@@ -25,10 +25,10 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         return Plan(
             $"Drain {_name}?",
             "Drain",
-            [.. plan.Effects, $"{_name} gets no new tasks until you activate it. Tasks that have not moved after one hour stop."],
+            [.. plan.Effects, $"{_name} will not receive new tasks until you activate it. Tasks still on it after one hour will stop."],
             plan.Warnings,
             _spec.WithAvailability(Availability.Drain),
-            $"The tasks leave {_name}."
+            $"Draining {_name}."
         );
     }
 
@@ -38,8 +38,8 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     {
         Require(_spec.Availability != Availability.Pause, "is already paused");
         int tasks = state.Tasks.Count(t => t.NodeId == node.Id && t.MustRun());
-        string kept = tasks > 0 ? $"{_name} keeps its {Words.Count(tasks, "task")}, and gets no new tasks." : $"{_name} gets no tasks.";
-        return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"{_name} gets no new tasks.");
+        string kept = tasks > 0 ? $"{_name} keeps its {Words.Count(tasks, "task")} but gets no new ones." : $"{_name} will get no tasks.";
+        return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"Paused {_name}.");
     }
 
     /// <summary>Makes the node available for new tasks.</summary>
@@ -47,11 +47,11 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     public PlannedAction Activate()
     {
         Require(_spec.Availability != Availability.Active, "is already active");
-        List<string> effects = [$"{_name} can get new tasks.", "Running containers and processes do not move to it."];
+        List<string> effects = [$"{_name} can receive new tasks.", "Running containers and processes will not be moved to it."];
         List<string> warnings = [];
         if (node.Status?.State != NodeStatus.Types.State.Ready)
         {
-            warnings.Add($"{_name} is not ready, so it gets tasks only when it is back.");
+            warnings.Add($"{_name} is not ready, so it will not receive tasks until it is back online.");
         }
 
         return Plan(
@@ -60,7 +60,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             effects,
             warnings,
             _spec.WithAvailability(Availability.Active),
-            $"{_name} can get new tasks."
+            $"Activated {_name}."
         );
     }
 
@@ -68,28 +68,28 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     /// <exception cref="SwarmException">The node is already a manager or is being promoted.</exception>
     public PlannedAction Promote()
     {
-        Require(_spec.DesiredRole != NodeRole.Manager, "is already a manager, or becomes one");
+        Require(_spec.DesiredRole != NodeRole.Manager, "is already a manager or is being promoted");
         int managers = CountManagers() + 1;
         List<string> warnings = [];
         if (managers % 2 == 0)
         {
             warnings.Add(
-                $"{Words.Count(managers, "manager")} survive no more failures than {managers - 1}. Use an odd number of managers."
+                $"{Words.Count(managers, "manager")} are no more fault tolerant than {managers - 1}. Use an odd number of managers."
             );
         }
 
         if (node.Status?.State != NodeStatus.Types.State.Ready)
         {
-            warnings.Add($"{_name} is not ready, so it becomes a manager only when it is back.");
+            warnings.Add($"{_name} is not ready, so it will not become a manager until it is back online.");
         }
 
         return Plan(
-            $"Make {_name} a manager?",
+            $"Promote {_name} to manager?",
             "Promote",
-            [$"{_name} stores the state of the cluster, and can become the leader.", Survives(managers)],
+            [$"{_name} will store the cluster state and can become the leader.", Survives(managers)],
             warnings,
             _spec.WithDesiredRole(NodeRole.Manager),
-            $"{_name} becomes a manager."
+            $"Promoting {_name} to manager."
         );
     }
 
@@ -99,32 +99,32 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     {
         Require(_spec.DesiredRole == NodeRole.Manager, "is not a manager");
         int managers = CountManagers() - 1;
-        Require(managers > 0, "is the only manager. First promote another node");
+        Require(managers > 0, "is the only manager. Promote another node first");
         List<string> warnings = [];
         if (node.ManagerStatus is { Leader: true })
         {
-            warnings.Add($"{_name} is the leader. Changes of the cluster wait until another manager is the leader.");
+            warnings.Add($"{_name} is the leader. Cluster changes will wait until a new leader is elected.");
         }
 
         if (managers < 3)
         {
-            warnings.Add("Use at least 3 managers, so that the cluster survives the loss of one.");
+            warnings.Add("Use at least 3 managers so that the cluster can tolerate losing one.");
         }
 
         return Plan(
-            $"Make {_name} a worker?",
+            $"Demote {_name} to worker?",
             "Demote",
-            [$"{_name} no longer stores the state of the cluster. Its tasks continue.", Survives(managers)],
+            [$"{_name} will no longer store the cluster state. Its tasks keep running.", Survives(managers)],
             warnings,
             _spec.WithDesiredRole(NodeRole.Worker),
-            $"{_name} becomes a worker."
+            $"Demoting {_name} to worker."
         );
     }
 
     private static string Survives(int managers) =>
         managers < 3
-            ? $"The cluster then has {Words.Count(managers, "manager")}. If one fails, services cannot be changed until it is back."
-            : $"The cluster then has {Words.Count(managers, "manager")}, and works as long as {(managers / 2) + 1} of them are connected.";
+            ? $"The cluster will have {Words.Count(managers, "manager")}. If one fails, services cannot be changed until it is back."
+            : $"The cluster will have {Words.Count(managers, "manager")} and needs {(managers / 2) + 1} of them for a quorum.";
 
     private int CountManagers() => state.Nodes.Count(static n => n.Spec?.DesiredRole == NodeRole.Manager);
 

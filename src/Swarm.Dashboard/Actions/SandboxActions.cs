@@ -25,7 +25,7 @@ internal sealed class SandboxActions(SandboxOperations sandboxes)
     {
         SandboxInfo info = sandbox.Info;
         string name = $"{(info.IsRun ? "run" : "sandbox")} {Quote(info.Id)}";
-        string effect = info.Exit is null ? "Kills it, and deletes its files and output." : "Deletes its files and output.";
+        string effect = info.Exit is null ? "Kills it and deletes its files and output." : "Deletes its files and output.";
         string warning = info.IsRun
             ? "This frees its ID, so a caller that retries will run the program again."
             : "This frees its ID, so the application can create a new, empty sandbox in its place.";

@@ -28,13 +28,13 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{_name} is a global service or a batch job, so its number of tasks cannot be changed here"
+                $"{_name} is a global service or a batch job, so it cannot be scaled here"
             );
         }
 
         if (replicas == current.Replicas)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} already needs {Tasks(replicas)}. Enter another number");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} is already scaled to {Tasks(replicas)}");
         }
 
         ServiceSpec spec = service.Spec.Clone();
@@ -44,7 +44,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         AddScaling(spec, effects, warnings);
         if (ScalingSettings.Find(service.Spec) is not null)
         {
-            warnings.Add($"This ends the automatic scaling of {_name}. To switch it on again, roll the service back.");
+            warnings.Add($"This turns off autoscaling for {_name}. To turn it back on, roll back the service.");
         }
 
         return Plan(
@@ -53,7 +53,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             effects,
             warnings,
             spec,
-            $"{_name} now needs {Tasks(replicas)}."
+            $"Scaling {_name} to {Tasks(replicas)}."
         );
     }
 
@@ -80,20 +80,20 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         {
             spec.Task.Container.Image = image;
             spec.Task.Placement?.Platforms.Clear();
-            warnings.Add($"Each node gets the image itself, because its registry was not readable: {problem.TrimEnd('.')}.");
+            warnings.Add($"The registry lookup failed, so each node will resolve the image independently: {problem.TrimEnd('.')}.");
         }
 
         if (spec.Equals(service.Spec))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{_name} already has the image {image}. To start its tasks again, restart the service"
+                $"{_name} already uses image {image}. To recreate its tasks, restart the service"
             );
         }
 
         AddReplacements(spec, service.Spec.Update, effects, warnings);
-        string result = $"The update of {_name} to {image} has started.";
-        return Plan($"Update {_name} to {image}?", "Update the image", effects, warnings, spec, result);
+        string result = $"Updating {_name} to {image}.";
+        return Plan($"Update {_name} to {image}?", "Update image", effects, warnings, spec, result);
     }
 
     /// <summary>Replaces all tasks without changing their settings.</summary>
@@ -104,7 +104,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         List<string> effects = [],
             warnings = [];
         AddReplacements(spec, spec.Update, effects, warnings, isForced: true);
-        PlannedAction plan = Plan($"Restart {_name}?", "Restart", effects, warnings, spec, $"The restart of {_name} has started.");
+        PlannedAction plan = Plan($"Restart {_name}?", "Restart", effects, warnings, spec, $"Restarting {_name}.");
 
         // Hide the diff: only the ForceUpdate counter changes, which means nothing to the user.
         return plan with
@@ -127,7 +127,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         int old = state.Tasks.Count(t => t.ServiceId == service.Id && t.IsActive() && !Equals(t.SpecVersion, service.SpecVersion));
         if (old == 0)
         {
-            effects.Add("All tasks already have the new settings, so the update ends.");
+            effects.Add("All tasks already have the new settings, so the update will complete.");
         }
         else
         {
@@ -137,7 +137,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
         if (!service.HasWaitingCanaries())
         {
-            warnings.Add("The canaries have not yet shown that they run.");
+            warnings.Add("The canaries have not proven healthy yet.");
         }
 
         IReadOnlyList<SettingChange> changes = SettingChanges.Between(
@@ -147,7 +147,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         return new PlannedAction(
             new ActionPreview($"Promote the canaries of {_name}?", "Promote", effects, warnings, changes, VersionOf(service)),
             new PromoteRequest { ServiceId = service.Id, SpecVersion = service.SpecVersion.Index },
-            $"The update of {_name} continues."
+            $"Continuing the update of {_name}."
         );
     }
 
@@ -167,13 +167,13 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             }
             else if (revision is null)
             {
-                problem = "has no earlier settings";
+                problem = "has no previous settings to roll back to";
             }
             else
             {
                 problem = string.Create(
                     CultureInfo.InvariantCulture,
-                    $"cannot return to revision {revision.Number}, because its settings were too large"
+                    $"cannot be rolled back to revision {revision.Number} because its settings were too large to store"
                 );
             }
 
@@ -191,7 +191,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         }
         else if (Equals(after.Task, before.Task) && Equals(after.Endpoint, before.Endpoint))
         {
-            effects.Add($"The {(now == then ? "running" : "other")} tasks stay, because their settings do not change.");
+            effects.Add($"The {(now == then ? "running" : "other")} tasks keep running because their settings are unchanged.");
         }
         else
         {
@@ -214,10 +214,10 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             };
         string target = revision is null
             ? "its previous settings"
-            : string.Create(CultureInfo.InvariantCulture, $"the settings of revision {revision.Number}");
+            : string.Create(CultureInfo.InvariantCulture, $"revision {revision.Number}");
         return new PlannedAction(
             new ActionPreview(
-                $"Return {_name} to {target}?",
+                $"Roll back {_name} to {target}?",
                 "Roll back",
                 effects,
                 warnings,
@@ -225,7 +225,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
                 VersionOf(service)
             ),
             request,
-            $"{_name} returns to {target}."
+            $"Rolling back {_name} to {target}."
         );
     }
 
@@ -247,7 +247,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         Canaries.Check(spec, service);
         if (Canaries.GetCount(spec) is > 0 and var canaries && !spec.HasSameTasks(service.Spec))
         {
-            effects = [.. effects, $"After {Words.Count(canaries, "task")}, the update waits for its promotion."];
+            effects = [.. effects, $"After {Words.Count(canaries, "task")}, the update waits until you promote it."];
         }
 
         return new PlannedAction(
@@ -288,7 +288,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
         if (replicas == 0)
         {
-            warnings.Add($"After that, no task of {_name} runs. The service and its settings stay.");
+            warnings.Add($"{_name} will have no running tasks. The service and its settings are kept.");
         }
     }
 
@@ -296,7 +296,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
     {
         if (LocalVolumes.GetSources(after.Task).Count > 0 && count <= PlacementForecast.MaxTasks)
         {
-            effects.Add($"Starts {Tasks(count)}. A task that has run before returns to the node with its data.");
+            effects.Add($"Starts {Tasks(count)}. A task that has run before returns to the node that holds its data.");
             return;
         }
 
@@ -304,7 +304,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         {
             effects.Add($"Starts {Tasks(count)}.");
             warnings.Add(
-                $"This is more than {Words.Count(PlacementForecast.MaxTasks, "task")}, so there is no forecast. Check the number."
+                $"Placement cannot be previewed for more than {Words.Count(PlacementForecast.MaxTasks, "task")}. Check the number."
             );
             return;
         }
@@ -339,7 +339,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             effects.Add(
                 !isForced && (BatchJobRuns.KeepsRun(service.Spec) || BatchJobRuns.KeepsRun(after))
                     ? "Keeps the batch job's current run. To run it with the new settings, restart it."
-                    : "Stops the current run of the batch job, and starts the next run."
+                    : "Stops the batch job's current run and starts a new one."
             );
             return;
         }
@@ -347,7 +347,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         int tasks = state.Tasks.Count(t => t.ServiceId == service.Id && t.IsActive());
         if (tasks == 0 && replicas is null && ScalingSettings.Find(after) is not null)
         {
-            effects.Add("Starts 1 task, which tests the new settings.");
+            effects.Add("Starts 1 task to verify the new settings.");
             return;
         }
 
@@ -358,7 +358,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
             && new PlacementForecast(state.Nodes, state.Tasks, state.Now).FindObstacle(service.WithSpec(after)) is { Length: > 0 } obstacle
         )
         {
-            warnings.Add($"No node can run the new tasks: {obstacle}. So the old tasks stay, and the update stops.");
+            warnings.Add($"No node can run the new tasks: {obstacle}. The update will stop and the old tasks will keep running.");
         }
     }
 }

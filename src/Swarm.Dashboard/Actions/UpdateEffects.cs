@@ -19,7 +19,7 @@ internal static class UpdateEffects
     {
         if (tasks == 0)
         {
-            effects.Add($"{name} has no tasks now, so nothing restarts.");
+            effects.Add($"{name} has no tasks, so nothing will restart.");
             return;
         }
 
@@ -34,7 +34,7 @@ internal static class UpdateEffects
         }
         else if (isAtOnce)
         {
-            pace = ", all at the same time";
+            pace = ", all at once";
         }
         else
         {
@@ -51,13 +51,13 @@ internal static class UpdateEffects
             (config?.FailureAction ?? Action.Pause) switch
             {
                 Action.Continue => "If new tasks fail, the update continues.",
-                Action.Rollback => "If new tasks fail, the old settings return automatically.",
-                _ => "If new tasks fail, the update pauses, and the other tasks stay as they are.",
+                Action.Rollback => "If new tasks fail, the update is rolled back automatically.",
+                _ => "If new tasks fail, the update pauses and the remaining tasks are left unchanged.",
             }
         );
         if (isAtOnce && !startsFirst)
         {
-            warnings.Add($"For a short time, no task of {name} runs.");
+            warnings.Add($"{name} will briefly have no running tasks.");
         }
     }
 }

@@ -61,7 +61,7 @@ internal sealed class WorkActions(SwarmClient client)
     }
 
     private static void Require(bool condition, Claim claim, string verb) =>
-        Require(condition, $"you cannot {verb} {ClaimIds.Describe(claim)}. Its state is '{Texts.Of(claim.State)}'");
+        Require(condition, $"cannot {verb} {ClaimIds.Describe(claim)} in state '{Texts.Of(claim.State)}'");
 
     // Keep job counts out of the version: on a busy queue they change so often that no confirmation would match.
     private static ActionPreview Preview(WorkSummary kind, string title, string button, string effect, params string[] warnings) =>
@@ -73,9 +73,9 @@ internal sealed class WorkActions(SwarmClient client)
     private static string[] FindObstacles(WorkSummary kind) =>
         kind switch
         {
-            { Hosts: 0 } => ["Nothing starts until a host has this job kind."],
-            { IsPaused: true } => ["Nothing starts until you resume this job kind."],
-            { IsQueuePaused: true } => [$"Nothing starts until you resume the queue {kind.Queue}."],
+            { Hosts: 0 } => ["Nothing will start until a host registers this job kind."],
+            { IsPaused: true } => ["Nothing will start until you resume this job kind."],
+            { IsQueuePaused: true } => [$"Nothing will start until you resume queue {kind.Queue}."],
             _ => [],
         };
 
@@ -98,22 +98,22 @@ internal sealed class WorkActions(SwarmClient client)
     {
         IReadOnlyList<WorkSummary> all = await client.Work.ListAsync(cancellationToken);
         WorkSummary[] kinds = [.. all.Where(work => queue.Length > 0 && work.Queue == queue)];
-        Require(kinds.Length > 0, $"the queue '{ForeignText.Clean(queue)}' does not exist");
-        Require(kinds.Any(kind => kind.IsQueuePaused != isPaused), $"the queue {queue} is {(isPaused ? "already" : "not")} paused");
+        Require(kinds.Length > 0, $"queue '{ForeignText.Clean(queue)}' does not exist");
+        Require(kinds.Any(kind => kind.IsQueuePaused != isPaused), $"queue {queue} is {(isPaused ? "already" : "not")} paused");
         string verb = isPaused ? "Pause" : "Resume";
-        string effect = isPaused ? "Running jobs continue. All others wait." : "Waiting jobs can start, unless their kind is paused.";
+        string effect = isPaused ? "Running jobs continue, but no new jobs start." : "Waiting jobs can start, unless their kind is paused.";
         string[] effects = [$"Affects {Words.Count(kinds.Length, "job kind")}.", effect];
-        var preview = new ActionPreview($"{verb} the queue {queue}?", verb, effects, [], [], isPaused ? "active" : "paused");
+        var preview = new ActionPreview($"{verb} queue {queue}?", verb, effects, [], [], isPaused ? "active" : "paused");
         return isPaused
-            ? new WorkPlan(preview, cancel => client.Jobs.PauseQueueAsync(queue, cancel), $"Paused the queue {queue}.")
-            : new WorkPlan(preview, cancel => client.Jobs.ResumeQueueAsync(queue, cancel), $"Resumed the queue {queue}.");
+            ? new WorkPlan(preview, cancel => client.Jobs.PauseQueueAsync(queue, cancel), $"Paused queue {queue}.")
+            : new WorkPlan(preview, cancel => client.Jobs.ResumeQueueAsync(queue, cancel), $"Resumed queue {queue}.");
     }
 
     private WorkPlan Pause(WorkSummary kind)
     {
         Require(!kind.IsPaused, $"{kind.Name} is already paused");
-        ActionPreview preview = Preview(kind, $"Pause {kind.Name}?", "Pause", "Running jobs continue. All others wait.");
-        return new WorkPlan(preview, cancel => client.Jobs.PauseKindAsync(kind.Name, cancel), $"{kind.Name} is paused.");
+        ActionPreview preview = Preview(kind, $"Pause {kind.Name}?", "Pause", "Running jobs continue, but no new jobs start.");
+        return new WorkPlan(preview, cancel => client.Jobs.PauseKindAsync(kind.Name, cancel), $"Paused {kind.Name}.");
     }
 
     private WorkPlan Resume(WorkSummary kind)
@@ -121,7 +121,7 @@ internal sealed class WorkActions(SwarmClient client)
         Require(kind.IsPaused, $"{kind.Name} is not paused");
         string effect = $"{Words.Count(kind.Waiting, "waiting job")} can start.";
         ActionPreview preview = Preview(kind, $"Resume {kind.Name}?", "Resume", effect, FindObstacles(kind with { IsPaused = false }));
-        return new WorkPlan(preview, cancel => client.Jobs.ResumeKindAsync(kind.Name, cancel), $"{kind.Name} is no longer paused.");
+        return new WorkPlan(preview, cancel => client.Jobs.ResumeKindAsync(kind.Name, cancel), $"Resumed {kind.Name}.");
     }
 
     private static ActionPreview Preview(JobSchedule schedule, string title, string button, string effect, params string[] warnings) =>
@@ -131,9 +131,9 @@ internal sealed class WorkActions(SwarmClient client)
     {
         string[] obstacles = FindObstacles(await client.Work.ResolveAsync(schedule.Work, cancellationToken));
         bool waits = schedule.Rule.Overlap != ScheduleRule.Types.Overlap.Allow;
-        string effect = waits ? "Adds one run. It starts after the earlier runs have ended." : "Adds one run.";
+        string effect = waits ? "Enqueues one run, which starts after earlier runs finish." : "Enqueues one run.";
         ActionPreview preview = Preview(schedule, $"Run {schedule.Id} now?", "Run now", effect, obstacles);
-        return new WorkPlan(preview, cancel => client.Schedules.TriggerAsync(schedule.Id, cancel), $"Requested a run of {schedule.Id}.");
+        return new WorkPlan(preview, cancel => client.Schedules.TriggerAsync(schedule.Id, cancel), $"Triggered {schedule.Id}.");
     }
 
     private WorkPlan Pause(JobSchedule schedule)
@@ -143,16 +143,16 @@ internal sealed class WorkActions(SwarmClient client)
             schedule,
             $"Pause {schedule.Id}?",
             "Pause",
-            "Its planned times are skipped. Jobs that it has added continue."
+            "Occurrences are skipped while the schedule is paused. Jobs it has already enqueued still run."
         );
-        return Plan(preview, client.Schedules.PauseAsync, schedule.Id, $"{schedule.Id} is paused.");
+        return Plan(preview, client.Schedules.PauseAsync, schedule.Id, $"Paused {schedule.Id}.");
     }
 
     private WorkPlan Resume(JobSchedule schedule)
     {
         Require(schedule.IsPaused, $"{schedule.Id} is not paused");
-        ActionPreview preview = Preview(schedule, $"Resume {schedule.Id}?", "Resume", "Its next planned time adds a job.");
-        return Plan(preview, client.Schedules.ResumeAsync, schedule.Id, $"{schedule.Id} is no longer paused.");
+        ActionPreview preview = Preview(schedule, $"Resume {schedule.Id}?", "Resume", "The next occurrence will enqueue a job.");
+        return Plan(preview, client.Schedules.ResumeAsync, schedule.Id, $"Resumed {schedule.Id}.");
     }
 
     // Jobs may keep failing after the preview, so the version is a cutoff time that excludes later failures.
@@ -169,7 +169,7 @@ internal sealed class WorkActions(SwarmClient client)
             UntilMs = long.TryParse(request.Version, NumberStyles.None, CultureInfo.InvariantCulture, out long until) ? until : 0,
             Limit = ClaimLimits.MaxBatch,
         };
-        Require(selectsAll || keys?.Count > 0 || list.Cause != 0, "select jobs, or a cause");
+        Require(selectsAll || keys?.Count > 0 || list.Cause != 0, "select one or more jobs, or a cause");
 
         List<(long Position, long SinceMs, string Id)> jobs = [];
         do
@@ -181,7 +181,7 @@ internal sealed class WorkActions(SwarmClient client)
             list.PageToken = page.NextPageToken;
         } while (list.PageToken.Length > 0 && jobs.Count != keys?.Count);
 
-        Require(jobs.Count > 0, $"{kind.Name} has no such {(isRetrying ? "retrying" : "failed")} jobs any more");
+        Require(jobs.Count > 0, $"{kind.Name} has no matching {(isRetrying ? "retrying" : "failed")} jobs");
         string version = (until > 0 ? until : jobs.Max(static job => job.SinceMs) + 1).ToString(CultureInfo.InvariantCulture);
         return new Selection(kind, isRetrying, [.. jobs.OrderBy(static job => job.Position).Select(static job => job.Id)], version);
     }
@@ -189,9 +189,9 @@ internal sealed class WorkActions(SwarmClient client)
     private WorkPlan RetryJobs(Selection jobs)
     {
         string count = Words.Count(jobs.Ids.Count, "job");
-        string effect = jobs.IsRetrying ? $"Ends the delay of {count}." : $"Adds {count} to the end of the queue, with all their retries.";
+        string effect = jobs.IsRetrying ? $"Skips the retry delay for {count}." : $"Requeues {count} with a reset retry count.";
         var preview = new ActionPreview(
-            $"Retry {count} of {jobs.Kind.Name}?",
+            $"Retry {count} in {jobs.Kind.Name}?",
             "Retry",
             [effect],
             FindObstacles(jobs.Kind),
@@ -203,12 +203,12 @@ internal sealed class WorkActions(SwarmClient client)
 
     private WorkPlan DeleteJobs(Selection jobs)
     {
-        Require(!jobs.IsRetrying, "these jobs have not failed for good. Cancel each of them");
+        Require(!jobs.IsRetrying, "these jobs are still being retried. Cancel them individually instead");
         string count = Words.Count(jobs.Ids.Count, "failed job");
         var preview = new ActionPreview(
-            $"Delete {count} of {jobs.Kind.Name}?",
+            $"Delete {count} in {jobs.Kind.Name}?",
             "Delete",
-            [$"Deletes {count} with their arguments. Jobs that follow them are canceled."],
+            [$"Deletes {count} and their arguments, and cancels their continuations."],
             ["You cannot retry them later."],
             [],
             jobs.Version
@@ -221,10 +221,10 @@ internal sealed class WorkActions(SwarmClient client)
     private WorkPlan Retry(Claim claim)
     {
         Require(claim.State is not (State.Running or State.Succeeded), claim, "retry");
-        string effect = claim.State == State.Waiting ? "Ends its delay." : "Adds it to the end of the queue, with all its retries.";
+        string effect = claim.State == State.Waiting ? "Skips the remaining delay." : "Requeues it with a reset retry count.";
         if (claim is { State: State.Failed, Crashes.Quarantines: > 0 })
         {
-            effect = "Ends its quarantine. Unless the cause is fixed, it will crash another host.";
+            effect = "Releases it from quarantine. Unless the cause is fixed, it will crash another host.";
         }
 
         ActionPreview preview = Preview(claim, "Retry", "Retry", effect);
@@ -237,13 +237,13 @@ internal sealed class WorkActions(SwarmClient client)
     private WorkPlan Cancel(Claim claim)
     {
         WorkKind? kind = ClaimIds.GetKind(claim.Work);
-        Require(kind is WorkKind.Job or WorkKind.Keyed, "you can cancel only jobs and keys");
+        Require(kind is WorkKind.Job or WorkKind.Keyed, "only jobs and keys can be canceled");
         Require(kind == WorkKind.Keyed || claim.State is State.Waiting or State.Running, claim, "cancel");
-        string effect = claim.State == State.Running ? "Its host is requested to stop it." : "It will not start.";
+        string effect = claim.State == State.Running ? "Asks its host to stop it." : "It will not start.";
         ActionPreview preview =
             kind == WorkKind.Keyed
-                ? Preview(claim, "Remove", "Remove the key", effect, "Its checkpoint is deleted.")
-                : Preview(claim, "Cancel", "Cancel the job", effect);
+                ? Preview(claim, "Remove", "Remove key", effect, "Its checkpoint will be deleted.")
+                : Preview(claim, "Cancel", "Cancel job", effect);
         string target = ClaimIds.Describe(claim);
         return kind == WorkKind.Keyed
             ? new WorkPlan(preview, cancel => client.Work.RemoveKeyAsync(claim.Work, claim.Key, cancel), $"Removed {target}.")
@@ -252,29 +252,29 @@ internal sealed class WorkActions(SwarmClient client)
 
     private WorkPlan Delete(Claim claim)
     {
-        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "you can delete only jobs");
+        Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "only jobs can be deleted");
         Require(claim.State != State.Running, claim, "delete");
-        string continuations = claim.Job is { HasFollowers: true } ? " Jobs that follow it are canceled." : "";
+        string continuations = claim.Job is { HasFollowers: true } ? " Its continuations are canceled." : "";
         string effect =
             claim.State == State.Succeeded
-                ? "Frees its id. The history keeps its attempts, and can keep its arguments and its result."
-                : $"Deletes the job with its arguments. The history keeps its attempts.{continuations}";
+                ? "Frees its ID. The history keeps its attempts, and may keep its arguments and result."
+                : $"Deletes the job and its arguments. The history keeps its attempts.{continuations}";
         ActionPreview preview = Preview(claim, "Delete", "Delete", effect, "You cannot retry it later.");
         return Plan(preview, client.Jobs.DeleteAsync, GetId(claim), $"Deleted {ClaimIds.Describe(claim)}.");
     }
 
     private WorkPlan Revoke(Claim claim)
     {
-        const string Warning = "The code on this host can still run. Only the fencing token then protects your data.";
+        const string Warning = "The code may keep running on its host. If it does, only the fencing token protects your data.";
         Require(claim.State == State.Running, claim, "revoke");
         string next = ClaimIds.GetKind(claim.Work) switch
         {
-            _ when claim.Stop == Claim.Types.Stop.Cancel => "It does not start again.",
-            WorkKind.Job => "The job fails.",
+            _ when claim.Stop == Claim.Types.Stop.Cancel => "It will not restart.",
+            WorkKind.Job => "The job will fail.",
             WorkKind.Lock => "The next waiter gets the lock.",
-            _ => "It starts again, if possible on another host.",
+            _ => "It will restart, on another host if possible.",
         };
-        ActionPreview preview = Preview(claim, "Revoke", "Revoke", $"Takes it from its host at once. {next}", Warning);
+        ActionPreview preview = Preview(claim, "Revoke", "Revoke", $"Revokes the claim immediately. {next}", Warning);
         return new WorkPlan(preview, cancel => client.Work.RevokeClaimAsync(claim, cancel), $"Revoked {ClaimIds.Describe(claim)}.");
     }
 

@@ -164,7 +164,7 @@ internal sealed class ClusterReader(SwarmClient client)
                 tasks
             ) into ports
             select $"{string.Join(", ", ports.Distinct())}: "
-                + (ports.Key.Length == 0 ? "the tasks see the addresses of the clients" : $"translated, because {ports.Key}"),
+                + (ports.Key.Length == 0 ? "preserved: tasks see the original client address" : $"translated because {ports.Key}"),
         ];
     }
 

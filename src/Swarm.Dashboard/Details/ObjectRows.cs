@@ -119,8 +119,8 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         {
             Driver = Texts.OrNull((v.Data as Secret)?.Spec?.Driver?.Name),
             Remarks = Remarks(
-                v.Number < newest ? "earlier version" : null,
-                v.Data is Secret { Internal: true } ? "kept by the managers" : null,
+                v.Number < newest ? "previous version" : null,
+                v.Data is Secret { Internal: true } ? "managed by the cluster" : null,
                 hosts.Any(h => h.SecretId == v.Data.Id) ? "certificate in use" : null
             ),
         };

@@ -60,7 +60,7 @@ internal sealed class ApiHandler(ILogger logger, Func<HttpContext, Task<bool>> i
                 DashboardLog.RequestFailed(logger, http.Request.Method, http.Request.Path, e);
                 return (
                     StatusCodes.Status500InternalServerError,
-                    "the request failed because of a defect in this software. The log has the details"
+                    "an internal error occurred. See the server log for details"
                 );
         }
     }

@@ -18,7 +18,7 @@ internal static class ApiRequest
         // CSRF protection: cross-site forms cannot send this content type.
         if (!http.Request.HasJsonContentType())
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the content type of the request must be application/json");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the request content type must be application/json");
         }
 
         if (http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size)
@@ -27,6 +27,6 @@ internal static class ApiRequest
         }
 
         return await http.Request.ReadFromJsonAsync(type, http.RequestAborted)
-            ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "the request is empty");
+            ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "the request body is empty");
     }
 }

@@ -38,7 +38,7 @@ internal static class PageFiles
         ApiResponse.Protect(http.Response);
         if (typeof(PageFiles).Assembly.GetManifestResourceStream(resource) is not { } content)
         {
-            await ApiResponse.WriteErrorAsync(http, StatusCodes.Status404NotFound, $"the dashboard has no {http.Request.Path}");
+            await ApiResponse.WriteErrorAsync(http, StatusCodes.Status404NotFound, $"{http.Request.Path} was not found");
             return;
         }
 

@@ -28,8 +28,7 @@ internal static class SiteCheck
         }
 
         string sender = origin.Length > 0 ? $": {origin}" : "";
-        return $"the page of another site sent this request{sender}. "
-            + "If a proxy is in front of the dashboard, let it forward the header 'Host'";
+        return $"cross-site request rejected{sender}. If the dashboard is behind a proxy, configure the proxy to forward the 'Host' header";
     }
 
     /// <summary>

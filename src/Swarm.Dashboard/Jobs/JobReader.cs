@@ -110,7 +110,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             // Repeated searches could leak the error messages one character at a time.
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "to search the texts of errors, you need the permission to read arguments"
+                "searching error messages requires permission to read arguments"
             );
         }
 

@@ -139,7 +139,7 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
 
     protected override void OnEnded(string kind, string? error)
     {
-        string problem = error ?? "the manager ended the connection";
+        string problem = error ?? "the manager closed the connection";
         Report(state.SetWatch(kind, problem), problem);
     }
 
@@ -165,7 +165,7 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
             }
             catch (Exception e)
             {
-                string problem = limit.IsCancellationRequested ? "the managers do not respond. Perhaps most of them are down" : e.Message;
+                string problem = limit.IsCancellationRequested ? "the managers are not responding. The cluster may have lost quorum" : e.Message;
                 Report(state.SetManagers(null, problem), problem);
             }
 
@@ -177,8 +177,8 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
         noLeaderSince is { } since
             ? string.Create(
                 CultureInfo.InvariantCulture,
-                $"This page shows an earlier state, because the managers have had no leader at least since {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. "
-                    + $"Changes are not possible. Start more than half of the managers"
+                $"This data is stale: the cluster has had no leader since at least {since.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC. "
+                    + $"To make changes, bring a majority of the managers back online"
             )
             : null;
 

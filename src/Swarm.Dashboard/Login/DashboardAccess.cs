@@ -17,11 +17,11 @@ namespace Swarm.Dashboard.Http;
 internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
     private const string NoUsers =
-        "The dashboard does not know who may open it. Add services.AddAuthentication() with a scheme and services.AddAuthorization() to the "
-        + "application. To allow everyone who can connect, call app.MapSwarmDashboard().AllowAnonymous()";
+        "The dashboard requires authentication. Call services.AddAuthentication() with a scheme, and services.AddAuthorization(). To "
+            + "allow anonymous access, call app.MapSwarmDashboard().AllowAnonymous()";
 
     private const string NoPolicy =
-        "The dashboard does not know which users may open it. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
+        "The dashboard has no authorization policy. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
         + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
 
     /// <summary>Applies default authorization to a dashboard endpoint.</summary>
@@ -95,9 +95,9 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         if (!await CanChangeAsync(http))
         {
             string advice = IsFromLink(http)
-                ? "because you signed in with a read-only link. For changes, run 'swarmctl dashboard login' without --read-only"
-                : "because this application does not allow you to change the cluster. Ask its administrator for the permission";
-            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"you may only read, {advice}");
+                ? "because you signed in with a read-only link. To make changes, run 'swarmctl dashboard login' without --read-only"
+                : "because this application does not allow you to change the cluster. Ask its administrator for access";
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"you have read-only access {advice}");
         }
     }
 

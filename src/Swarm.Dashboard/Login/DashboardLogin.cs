@@ -57,7 +57,7 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "this link was already used, or it has expired. Run 'swarmctl dashboard login' again"
+                "this link has already been used or has expired. Run 'swarmctl dashboard login' again"
             );
         }
 
@@ -89,7 +89,7 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
         return await sessions.FindAsync(id, http.RequestAborted)
             ?? throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "the client that created this link was revoked, or it has expired. Request a new client file from an administrator of the cluster"
+                "the client that created this link has been revoked or has expired. Ask a cluster administrator for a new client file"
             );
     }
 }

@@ -26,7 +26,7 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"too many pages are open (the limit is {options.MaxStreams} streams). Close some of them, and try again"
+                    $"too many pages are open (the limit is {options.MaxStreams} streams). Close some and try again"
                 );
             }
 

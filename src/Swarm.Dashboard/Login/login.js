@@ -25,7 +25,7 @@ async function open() {
     status.textContent = problem;
   } else if (access?.status === 401) {
     removeSession();
-    status.textContent = `Your session has ended. ${status.textContent}`;
+    status.textContent = `Your session has expired. ${status.textContent}`;
   }
 }
 
@@ -43,7 +43,7 @@ async function use(code) {
     return "";
   } catch (error) {
     return error.name === "SecurityError"
-      ? "This browser does not store data for this page. Allow it in the settings of the browser, and create a new link."
-      : "The dashboard does not respond. Check that it is running, and open the link again.";
+      ? "Your browser is blocking storage for this site. Allow site data in the browser settings, then create a new link."
+      : "The dashboard is not responding. Check that it is running, then open the link again.";
   }
 }

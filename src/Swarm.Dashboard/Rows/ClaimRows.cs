@@ -75,5 +75,5 @@ internal static class ClaimRows
             out ulong cause
         )
             ? cause
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the cause is not valid. Take it from the list of causes");
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "invalid cause. Use a value from the list of causes");
 }

@@ -42,6 +42,6 @@ internal static class HistoryCalls
             ? first
             : throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"the schedule '{ForeignText.Clean(id)}' does not exist. Its id is case-sensitive"
+                $"schedule '{ForeignText.Clean(id)}' does not exist. IDs are case-sensitive"
             );
 }

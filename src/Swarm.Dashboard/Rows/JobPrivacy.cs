@@ -47,7 +47,7 @@ internal sealed record JobPrivacy(bool CanRead, IEnumerable<string> HiddenMember
     public string? ScheduleProblem(string problem) =>
         CanRead || problem.Length == 0
             ? Texts.OrNull(problem)
-            : "a schedule has a problem. Its text needs the permission to read arguments";
+            : "a schedule has a problem. Viewing the details requires permission to read arguments";
 
     public string Header(string name, string value) => IsHidden(name) ? Hidden : ForeignText.Clean(value);
 

@@ -66,7 +66,7 @@ internal static class ServiceRows
     {
         string protocol = port.Protocol.ToString().ToLowerInvariant();
         string published = port.PublishedPort == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $"{port.PublishedPort}→");
-        string place = port.PublishMode == PortConfig.Types.PublishMode.Host ? " on the node of each task" : "";
+        string place = port.PublishMode == PortConfig.Types.PublishMode.Host ? " (host mode)" : "";
         return string.Create(CultureInfo.InvariantCulture, $"{published}{port.TargetPort}/{protocol}{place}");
     }
 }

@@ -43,7 +43,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
         }
         catch (Exception) when (end.IsCancellationRequested)
         {
-            _error ??= "the connection was closed, so the shell was stopped. Open it again";
+            _error ??= "the connection was closed, so the shell was stopped. Open a new shell";
         }
         catch (Exception e) when (e is SwarmException or WebSocketException)
         {
@@ -118,7 +118,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
         }
         catch (Exception e) when (e is JsonException or SwarmException)
         {
-            _error = $"the page sent a message that is not valid: {e.Message}";
+            _error = $"the page sent an invalid message: {e.Message}";
             await end.CancelAsync();
         }
     }
@@ -148,7 +148,7 @@ internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize 
     public static TerminalSize CreateSize(int columns, int rows) =>
         columns is >= 1 and <= MaxSize && rows is >= 1 and <= MaxSize
             ? new TerminalSize { Columns = (uint)columns, Rows = (uint)rows }
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the terminal needs 1 to {MaxSize} columns and rows");
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"terminal columns and rows must be from 1 to {MaxSize}");
 
     private static int ReadNumber(IQueryCollection query, string name, int otherwise)
     {

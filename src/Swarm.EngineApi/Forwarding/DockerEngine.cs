@@ -59,7 +59,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         {
             Exception cause = http.Features.Get<IForwarderErrorFeature>()?.Exception ?? new IOException(error.ToString());
             throw error == ForwarderError.RequestBodyClient
-                ? EngineApiException.BadRequest($"the request body is not complete: {cause.GetBaseException().Message}")
+                ? EngineApiException.BadRequest($"the request body is incomplete: {cause.GetBaseException().Message}")
                 : _link.CreateError(cause);
         }
     }

@@ -126,15 +126,15 @@ internal sealed class EngineLink : IDisposable
             if (FindHeader(response, IdentityHeader) == Identity)
             {
                 throw EngineApiException.Unavailable(
-                    $"the address of the Docker Engine, {_connector.Endpoint}, is the address of this API. "
-                        + "Set the address of a Docker Engine, and check the variable DOCKER_HOST of this program."
+                    $"the Docker Engine address {_connector.Endpoint} points back to this API. Set it to the address of a Docker Engine, "
+                        + "and check this process's DOCKER_HOST environment variable."
                 );
             }
 
             if (!response.IsSuccessStatusCode)
             {
                 throw EngineApiException.Unavailable(
-                    $"the Docker Engine at {_connector.Endpoint} is not ready: it responds with status {(int)response.StatusCode}"
+                    $"the Docker Engine at {_connector.Endpoint} is not ready: it returned status {(int)response.StatusCode}"
                 );
             }
 
@@ -156,7 +156,7 @@ internal sealed class EngineLink : IDisposable
 
     private EngineApiException NotResponding() =>
         EngineApiException.Unavailable(
-            $"the Docker Engine at {_connector.Endpoint} does not respond. Commands for the swarm still work. "
+            $"the Docker Engine at {_connector.Endpoint} is not responding. Swarm commands still work. "
                 + "Check the engine, for example with 'systemctl status docker'."
         );
 

@@ -38,7 +38,7 @@ internal static class UpgradeForwarder
         {
             throw new EngineApiException(
                 StatusCodes.Status501NotImplemented,
-                "this web server cannot forward exec, attach and builds. Use Kestrel with its socket transport and HTTP/1.1."
+                "this web server cannot forward exec, attach or build requests. Use Kestrel with its socket transport and HTTP/1.1."
             );
         }
 

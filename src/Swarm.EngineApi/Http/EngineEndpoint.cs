@@ -27,7 +27,7 @@ internal static class EngineEndpoint
             if (SiteCheck.IsFromOtherPage(http))
             {
                 throw EngineApiException.Forbidden(
-                    "web pages cannot use this API. To open it in a browser, use the IP address of this machine"
+                    "cross-site requests are not allowed. To open this API in a browser, use this machine's IP address"
                 );
             }
 

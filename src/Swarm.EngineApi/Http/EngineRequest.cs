@@ -141,7 +141,7 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
     public void MarkEarlierState(TimeSpan age)
     {
         http.Response.Headers.Age = Math.Max(0, (long)age.TotalSeconds).ToString(CultureInfo.InvariantCulture);
-        http.Response.Headers.Warning = "110 - \"The managers have no leader, so this is an earlier state\"";
+        http.Response.Headers.Warning = "110 - \"Response is stale: the cluster has no leader\"";
     }
 
     /// <summary>Sends a response without a body.</summary>

@@ -13,7 +13,7 @@ namespace Swarm.EngineApi.Http;
 /// </summary>
 internal static class GuardedSocket
 {
-    private const string Setting = "address for the API (swarmd: --docker-api)";
+    private const string Setting = "API address (swarmd: --docker-api)";
     private const UnixFileMode OwnerAndGroup =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.GroupWrite;
 
@@ -68,7 +68,8 @@ internal static class GuardedSocket
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "a group for the socket needs Linux. Remove --docker-api-group (in C#: DockerEngineApiOptions.SocketGroup)."
+                "setting the socket group is only supported on Linux. Remove --docker-api-group (in C#: "
+                    + "DockerEngineApiOptions.SocketGroup)."
             );
         }
 
@@ -76,7 +77,7 @@ internal static class GuardedSocket
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"this machine has no group '{group}'. Create it, or set another --docker-api-group "
+                $"group '{group}' does not exist on this machine. Create it, or set a different --docker-api-group "
                     + "(in C#: DockerEngineApiOptions.SocketGroup)."
             );
         }
@@ -90,7 +91,7 @@ internal static class GuardedSocket
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{e.Message.TrimEnd('.')}. Run this program as root, or set a group to which this user belongs.",
+                $"{e.Message.TrimEnd('.')}. Run as root, or specify a group that this user belongs to.",
                 e
             );
         }

@@ -48,8 +48,8 @@ internal static class NodeStates
             SwarmNodeState.Creating or SwarmNodeState.Joining => Starting,
             SwarmNodeState.Locked => Locked,
             SwarmNodeState.Removed =>
-                "This node was removed from its swarm. Use \"docker swarm leave --force\", then \"docker swarm join\" to connect it again.",
-            SwarmNodeState.Failed => $"This node belongs to a swarm, but it cannot start: {status.StateReason}",
+                "This node was removed from its swarm. Use \"docker swarm leave --force\", then \"docker swarm join\" to rejoin.",
+            SwarmNodeState.Failed => $"This node belongs to a swarm but cannot start: {status.StateReason}",
             _ => NoSwarm,
         };
 }

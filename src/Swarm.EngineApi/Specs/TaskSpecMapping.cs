@@ -96,7 +96,7 @@ internal static class TaskSpecMapping
         return sent.ContainerSpec is null || StoredParts.AreEqual(sent.ContainerSpec, Describe(stored))
             ? stored.Clone()
             : throw EngineApiException.BadRequest(
-                $"the service runs work of the kind {stored.Kind}, not containers: change this work with \"swarmctl service update\""
+                $"the service runs {stored.Kind} tasks, not containers: change them with \"swarmctl service update\""
             );
     }
 

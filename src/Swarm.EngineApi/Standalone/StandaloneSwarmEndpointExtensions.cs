@@ -24,7 +24,7 @@ public static class StandaloneSwarmEndpointExtensions
         ArgumentNullException.ThrowIfNull(endpoints);
         if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(StandaloneCluster)) == false)
         {
-            throw new InvalidOperationException("The services of the engines are missing. First call services.AddStandaloneSwarm().");
+            throw new InvalidOperationException("Unable to find the required services. Call services.AddStandaloneSwarm() first.");
         }
 
         RouteGroupBuilder group = endpoints.MapGroup("");

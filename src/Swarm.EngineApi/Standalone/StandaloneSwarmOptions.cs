@@ -41,14 +41,14 @@ public sealed class StandaloneSwarmOptions
     {
         if (Engines.Count == 0)
         {
-            return "there are no Docker Engines. Set -H tcp://node1:2375,tcp://node2:2375 (in C#: StandaloneSwarmOptions.Engines).";
+            return "no Docker Engines are configured. Set -H tcp://node1:2375,tcp://node2:2375 (in C#: StandaloneSwarmOptions.Engines).";
         }
 
         foreach (Uri engine in Engines)
         {
             if (!engine.IsAbsoluteUri || engine.Scheme is not ("unix" or "tcp" or "http" or "https"))
             {
-                return $"the address of a Docker Engine must be tcp://HOST:PORT or unix:///PATH, not {engine.OriginalString}.";
+                return $"a Docker Engine address must be tcp://HOST:PORT or unix:///PATH, not {engine.OriginalString}.";
             }
         }
 
@@ -59,7 +59,7 @@ public sealed class StandaloneSwarmOptions
 
         if (CheckInterval <= TimeSpan.Zero || ResponseTimeout <= TimeSpan.Zero || RetryDelay <= TimeSpan.Zero)
         {
-            return "CheckInterval, ResponseTimeout and RetryDelay must be more than zero.";
+            return "CheckInterval, ResponseTimeout and RetryDelay must be greater than zero.";
         }
 
         return null;

@@ -20,8 +20,8 @@ namespace Swarm.EngineApi.Systems;
 internal static class SystemInfo
 {
     private const string OtherSwarm =
-        "WARNING: the Docker Engine of this node belongs to another swarm, so its containers cannot join the "
-        + "networks of this swarm. Run 'docker --host ADDRESS swarm leave' with the address of the engine.";
+        "WARNING: this node's Docker Engine belongs to another swarm, so its containers cannot join this swarm's networks. Run 'docker "
+            + "--host ADDRESS swarm leave' with the engine's address.";
 
     /// <summary>Creates the response.</summary>
     /// <param name="engine">The engine's response, or null if there is none.</param>

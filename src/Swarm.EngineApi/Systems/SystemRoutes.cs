@@ -39,7 +39,7 @@ internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
         using JsonDocument? found = await engine.GetAsync("/info", request.Version, request.Aborted);
         JsonElement? info = AsObject(found);
         string? problem = info is null
-            ? await engine.FindProblemAsync(request.Aborted) ?? "the Docker Engine has no valid response to /info"
+            ? await engine.FindProblemAsync(request.Aborted) ?? "the Docker Engine returned an invalid response to /info"
             : null;
         await request.WriteJsonAsync(SystemInfo.Create(info, SwarmInfo.Create(cluster.Node), problem));
     }

@@ -71,7 +71,7 @@ internal static class TaskMapping
 
         if (task.ObservedState() == TaskState.Complete && task.JobIteration is null)
         {
-            return "the work has ended, but only batch jobs complete: use --mode replicated-job";
+            return "the task exited, but only batch jobs run to completion: use --mode replicated-job";
         }
 
         if (task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous)

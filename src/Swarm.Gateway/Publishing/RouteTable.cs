@@ -100,8 +100,8 @@ internal sealed class RouteTable<T>
         {
             string at = $"{(host.Length > 0 ? host : "all host names")}{(service.Path.Length > 0 ? service.Path : "/")}";
             _conflicts.Add(
-                $"service {service.Name} is not published at {at}, because the older service {paths[taken].Service.Name} is there. "
-                    + $"Change the labels {GatewayLabels.Host} or {GatewayLabels.Path} of one of them"
+                $"service {service.Name} is not published at {at} because the older service {paths[taken].Service.Name} already uses that "
+                    + $"route. Change the {GatewayLabels.Host} or {GatewayLabels.Path} label on one of them"
             );
         }
     }

@@ -140,8 +140,8 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
             socket?.Dispose();
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the gateway cannot listen at {address}: {e.Message}. "
-                    + (e.SocketErrorCode == SocketError.AccessDenied ? "Run as root" : "Stop the program that uses the port")
+                $"the gateway cannot listen on {address}: {e.Message}. "
+                    + (e.SocketErrorCode == SocketError.AccessDenied ? "Run as root" : "Stop the process that is using the port")
                     + $", or set another address with {option} IP:PORT (in C#: SwarmGatewayOptions)",
                 e
             );

@@ -19,7 +19,7 @@ internal sealed partial class GatewayServer
             new SslServerAuthenticationOptions
             {
                 ServerCertificateContext = _certificates.Find(context.ClientHelloInfo.ServerName ?? "")?.Certificate
-                    ?? throw new AuthenticationException("the host name has no certificate"),
+                    ?? throw new AuthenticationException("no certificate is available for this host name"),
             }
         );
 

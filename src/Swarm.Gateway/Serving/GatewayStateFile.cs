@@ -44,7 +44,7 @@ internal sealed class GatewayStateFile(GatewayStorage storage, ILogger logger)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or JsonException)
         {
-            string reason = e is CryptographicException ? "it is damaged, or belongs to an earlier key of this node" : e.Message;
+            string reason = e is CryptographicException ? "it is corrupt or was encrypted with a previous node key" : e.Message;
             GatewayLog.StateNotRead(logger, storage.Path, reason);
             return null;
         }

@@ -31,8 +31,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         <meta charset="utf-8"><meta name="viewport" content="width=device-width"><meta name="color-scheme" content="light dark">
         <meta http-equiv="refresh" content="5"><title>Not available</title>
         <body style="font-family: system-ui, sans-serif; text-align: center; margin: 20vh 1em">
-        <h1>This site is not available at the moment</h1>
-        <p>This page tries again every few seconds.</p>
+        <h1>This site is temporarily unavailable</h1>
+        <p>This page will reload automatically every few seconds.</p>
 
         """.ReplaceLineEndings("\n");
 

@@ -33,7 +33,7 @@ internal sealed class TaskStream(Stream inner, TimeProvider time) : Stream
         {
             if (time.GetElapsedTime(failedAt) > MaxDiscardTime)
             {
-                throw new IOException("the task has closed the connection");
+                throw new IOException("the task closed the connection");
             }
 
             return;

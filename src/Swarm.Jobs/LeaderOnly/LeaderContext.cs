@@ -7,7 +7,7 @@ namespace Swarm.Jobs;
 /// </summary>
 /// <remarks>
 /// To keep a node that resumes from a long pause from overwriting its successor's data, store the highest <see cref="FencingToken"/> in a
-/// database row and check it in every transaction. See <c>docs/guides/leader-only.md</c> for the SQL.
+/// database row and check it in every transaction. See <c>docs/guides/locks-and-leader-election.md</c> for the SQL.
 /// </remarks>
 /// <param name="name">The name of the work.</param>
 public sealed class LeaderContext(string name, long fencingToken = 1)

@@ -16,7 +16,7 @@ internal static class ControlRules
     public static readonly SpecRule ObjectVersion = new(
         "object-version",
         InvalidArgument,
-        "the version of the {0} must be provided: use the version that you read last"
+        "{0} version must be provided: use the version you last read"
     );
 
     public static readonly SpecRule ObjectSequence = new("object-sequence", OutOfSequence, SwarmKitTexts.OutOfSequence);
@@ -32,7 +32,7 @@ internal static class ControlRules
     public static readonly SpecRule ResponseSize = new(
         "answer-size",
         ResourceExhausted,
-        "the response has {0} bytes, but the maximum is {1}: request fewer objects, for example with id prefixes"
+        "the response is {0} bytes, which exceeds the limit of {1}: request fewer objects, for example by filtering on ID prefixes"
     );
 
     // Rules for transactions in application code, which can express writes that the API has no call for.
@@ -41,7 +41,7 @@ internal static class ControlRules
     public static readonly SpecRule WriteId = new(
         "write-id",
         InvalidArgument,
-        "'{0}' cannot be the id of a new {1}: call tx.Ids.NewId() for each object, in the transaction that creates it"
+        "'{0}' is not a valid ID for a new {1}: call tx.Ids.NewId() for each object, in the transaction that creates it"
     );
 
     public static readonly SpecRule WriteManagedField = new(
@@ -57,12 +57,12 @@ internal static class ControlRules
     );
 
     // Cluster rules.
-    public static readonly SpecRule ClusterRename = new("cluster-rename", InvalidArgument, "the name of a cluster cannot be changed");
+    public static readonly SpecRule ClusterRename = new("cluster-rename", InvalidArgument, "renaming a cluster is not supported");
 
     public static readonly SpecRule ClusterSigningKey = new(
         "cluster-signing-key",
         InvalidArgument,
-        "the new key of the certificate authority does not belong to the new root certificate: set both together"
+        "the new CA key does not match the new root certificate: set both together"
     );
 
     public static readonly SpecRule ClusterSigningCertificate = new(
@@ -74,13 +74,13 @@ internal static class ControlRules
     public static readonly SpecRule ClusterExternalSigner = new(
         "cluster-external-signer",
         FailedPrecondition,
-        "without a key, the cluster needs an external certificate authority for this root certificate: {0}"
+        "without a key, the cluster needs an external CA for this root certificate: {0}"
     );
 
     public static readonly SpecRule ClusterExternalToExternal = new(
         "cluster-external-to-external",
         FailedPrecondition,
-        "a cluster cannot change from one external certificate authority to another: first change to a root certificate with a key"
+        "cannot switch directly from one external CA to another: first rotate to a root certificate with a key"
     );
 
     // Node rules.
@@ -94,7 +94,7 @@ internal static class ControlRules
         "node-demote-quorum",
         FailedPrecondition,
         "can't remove member from the raft: this would result in a loss of quorum: only {1} of the {0} remaining managers are reachable. "
-            + "First restart the managers that are not reachable"
+            + "Restart the unreachable managers first"
     );
 
     public static readonly SpecRule NodeRemoveManager = new(
@@ -129,7 +129,7 @@ internal static class ControlRules
     public static readonly SpecRule ServiceRevision = new(
         "service-revision",
         FailedPrecondition,
-        "service {0} cannot return to revision {1}: {2}"
+        "service {0} cannot be rolled back to revision {1}: {2}"
     );
 
     public static readonly SpecRule FollowedVersion = new(
@@ -154,19 +154,19 @@ internal static class ControlRules
     public static readonly SpecRule PortDataPath = new(
         "port-data-path",
         InvalidArgument,
-        "port {0}/udp cannot be published, because the nodes use it for the traffic between tasks: publish another port"
+        "port {0}/udp cannot be published because it is used for overlay network traffic: publish a different port"
     );
 
     public static readonly SpecRule PortManager = new(
         "port-manager",
         InvalidArgument,
-        "port {0}/tcp cannot be published on all nodes, because the managers use it: publish another port"
+        "port {0}/tcp cannot be published on all nodes because the managers use it: publish a different port"
     );
 
     public static readonly SpecRule PortGossip = new(
         "port-gossip",
         InvalidArgument,
-        "port {0} cannot be published on all nodes, because Docker Engines use it to connect their networks: publish another port"
+        "port {0} cannot be published on all nodes because Docker Engine uses it for network discovery: publish a different port"
     );
 
     public static readonly SpecRule PortIngressNetwork = new(
@@ -179,7 +179,7 @@ internal static class ControlRules
     public static readonly SpecRule SecretInternal = new(
         "secret-internal",
         InvalidArgument,
-        "secret {0} contains a private key that no task may receive: use another secret"
+        "secret {0} contains a private key that cannot be exposed to tasks: use a different secret"
     );
 
     public static readonly SpecRule NetworkFound = new("network-found", InvalidArgument, "network {0} not found");
@@ -193,7 +193,7 @@ internal static class ControlRules
     public static readonly SpecRule NetworkTwice = new(
         "network-twice",
         InvalidArgument,
-        "the service uses network {0} twice: use each network only once"
+        "the service is attached to network {0} twice: specify each network only once"
     );
 
     public static readonly SpecRule NetworkInternalPort = new(
@@ -205,7 +205,7 @@ internal static class ControlRules
     public static readonly SpecRule NetworkHost = new(
         "network-host",
         InvalidArgument,
-        "tasks in network {0} use the network of their node: remove the other networks, and publish ports only in host mode"
+        "tasks on network {0} share their node's network stack: remove the other networks and publish ports only in host mode"
     );
 
     public static readonly SpecRule SecretFound = new("secret-found", InvalidArgument, "secret not found: {0}");
@@ -228,13 +228,13 @@ internal static class ControlRules
     public static readonly SpecRule NetworkPool = new(
         "network-pool",
         FailedPrecondition,
-        "subnet {0} contains the complete address pool {1}, so other networks would get no addresses: use a smaller subnet"
+        "subnet {0} covers the entire address pool {1}, leaving no addresses for other networks: use a smaller subnet"
     );
 
     public static readonly SpecRule NetworkPoolsFull = new(
         "network-pools-full",
         ResourceExhausted,
-        "the address pools ({0}) have no free subnet of the size /{1}: remove unused networks, or create the network with its own subnet"
+        "the address pools ({0}) have no free /{1} subnet: remove unused networks or specify a subnet for this network"
     );
 
     public static readonly SpecRule NetworkNodes = new(
@@ -264,7 +264,7 @@ internal static class ControlRules
     public static readonly SpecRule DataVersionFixed = new(
         "data-version-fixed",
         InvalidArgument,
-        "the labels {0} and {1} contain the version of this object, so they cannot be changed: create a new version instead"
+        "labels {0} and {1} identify this object's version and cannot be changed: create a new version instead"
     );
 
     public static readonly SpecRule DataInUse = new("data-in-use", InvalidArgument, "{0} '{1}' is in use by the following {2}: {3}");
@@ -272,22 +272,22 @@ internal static class ControlRules
     public static readonly SpecRule ExtensionInUse = new(
         "extension-in-use",
         InvalidArgument,
-        "extension {0} has resources: remove them first"
+        "extension {0} still has resources: remove them first"
     );
 
     public static readonly SpecRule ResourceKind = new(
         "resource-kind",
         InvalidArgument,
-        "kind {0} is not registered: create an extension of this name first"
+        "kind {0} is not registered: create an extension with this name first"
     );
 
     public static readonly SpecRule ResourceReserved = new(
         "resource-reserved",
         FailedPrecondition,
-        "only the managers write resources of kind {0}: use the other commands of swarmctl to change them"
+        "resources of kind {0} are maintained by the managers: use the corresponding swarmctl commands to change them"
     );
 
-    public static readonly SpecRule ResourceRename = new("resource-rename", InvalidArgument, "the name of a resource cannot be changed");
+    public static readonly SpecRule ResourceRename = new("resource-rename", InvalidArgument, "renaming a resource is not supported");
 
     // Cluster volume rules.
     public static readonly SpecRule VolumeFixed = new("volume-fixed", InvalidArgument, "{0} cannot be updated");
@@ -295,7 +295,7 @@ internal static class ControlRules
     public static readonly SpecRule VolumeSecretDriver = new(
         "volume-secret-driver",
         InvalidArgument,
-        "secret {0} has a driver, which provides data only for tasks: use a secret with data"
+        "secret {0} uses a driver, which provides data only to tasks: use a secret that contains its data"
     );
 
     public static readonly SpecRule VolumeInUse = new("volume-in-use", FailedPrecondition, "volume is still in use");

@@ -93,7 +93,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     {
         if (Interlocked.Exchange(ref _restoring, 1) != 0)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait until it is complete")
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait for it to complete")
             {
                 Reason = RetryProtocol.RestoreRunsReason,
             };
@@ -110,7 +110,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
                 {
                     throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,
-                        "the first message of a restore must contain the settings, all others must contain parts of the backup"
+                        "the first restore message must contain the settings, and all later messages must contain parts of the backup"
                     );
                 }
 
@@ -139,7 +139,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     private static string DescribeCaller(ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();
-        return caller.IsLocal ? "a caller on this machine" : $"node {caller.NodeId} at {caller.RemoteAddress}";
+        return caller.IsLocal ? "a local caller" : $"node {caller.NodeId} at {caller.RemoteAddress}";
     }
 }
 
@@ -149,8 +149,8 @@ internal static partial class BackupLog
     [LoggerMessage(
         EventId = 240,
         Level = LogLevel.Information,
-        Message = "{Caller} created a backup of the state at log entry {Index}. "
-            + "It contains {Objects} objects, including the data of secrets, the settings of the cluster and the list of nodes"
+        Message = "{Caller} created a backup at log entry {Index}. It contains {Objects} objects, including secret data, cluster settings and "
+            + "the node list"
     )]
     public static partial void Saved(ILogger logger, string caller, ulong index, ulong objects);
 

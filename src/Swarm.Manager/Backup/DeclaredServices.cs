@@ -29,7 +29,7 @@ internal static class DeclaredServices
         string name = stored.Spec.Annotations.Name;
         if (GetDeclaration(stored) != GetDeclaration(restored))
         {
-            return new RestoreMerge(difference: $"the application declares the service {name} in another version or with other settings");
+            return new RestoreMerge(difference: $"the application declares service {name} with a different version or different settings");
         }
 
         // Keep the stored values. A different ForceUpdate would start a batch job run, and an older start time would let an older
@@ -49,7 +49,7 @@ internal static class DeclaredServices
 
         return stored.PreviousSpec is null
             ? new RestoreMerge(tx => admission.Write(tx, new SpecRequest(SpecCause.Update, stored, spec)))
-            : new RestoreMerge(difference: $"the service {name} was changed in this cluster");
+            : new RestoreMerge(difference: $"service {name} has been modified in this cluster");
     }
 
     private static string? GetDeclaration(Service service) =>

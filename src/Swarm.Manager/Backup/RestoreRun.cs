@@ -20,7 +20,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
     // Space for the cluster label and whatever features write in the last entry.
     private const int CompletionBytes = 512;
-    private const string NoCluster = "this manager has no cluster yet. Try again in a moment";
+    private const string NoCluster = "the cluster is not initialized yet. Try again in a moment";
 
     /// <summary>Executes the restore.</summary>
     /// <exception cref="SwarmException">The restore failed. The message says how many objects were restored.</exception>
@@ -84,7 +84,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
         else if (o is Secret { Internal: true } secret && state.GetByName<Secret>(o.Name)?.Spec.Data != secret.Spec.Data)
         {
-            result = new RestoreMerge(difference: $"the managers have created another secret {o.Name}");
+            result = new RestoreMerge(difference: $"the managers have created a different secret named {o.Name}");
         }
 
         // Fill in missing data only in a new cluster. Anywhere else, an operator may have removed it deliberately.
@@ -128,8 +128,8 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         {
             throw new SwarmException(
                 e.Code,
-                $"the restore stopped after {response.Restored} of {total} objects: {e.Message}. "
-                    + "Restore the same file again to continue. Existing objects will not change",
+                $"the restore stopped after {response.Restored} of {total} objects: {e.Message}. Restore the same file again to continue. "
+                    + "Existing objects will not be changed",
                 e
             );
         }
@@ -251,9 +251,8 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"{RestoreObjects.Describe(large)} has {RestoreObjects.SizeInEntry(large)} bytes, but a log entry can have at most "
-                        + $"{maxEntryBytes} bytes. "
-                        + "Nothing was restored"
+                    $"{RestoreObjects.Describe(large)} is {RestoreObjects.SizeInEntry(large)} bytes, which exceeds the log entry limit of "
+                        + $"{maxEntryBytes} bytes. Nothing was restored"
                 );
             }
 
@@ -271,7 +270,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the backup cannot be added to this cluster: {rejection}. Nothing was restored"
+                    $"the backup cannot be merged into this cluster: {rejection}. Nothing was restored"
                 );
             }
 
@@ -294,8 +293,8 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"service {service.Spec.Annotations.Name} of the backup does not fit into this cluster ({e.Message}). "
-                    + "Change this cluster first, or restore into a new cluster. Nothing was restored",
+                $"service {service.Spec.Annotations.Name} in the backup conflicts with this cluster ({e.Message}). "
+                    + "Resolve the conflict first, or restore into a new cluster. Nothing was restored",
                 e
             );
         }

@@ -49,8 +49,8 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the backup is larger than the maximum of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. Nothing was restored. "
-                    + "Give the managers more memory: 'swarmctl restore --check' says how much"
+                $"the backup exceeds the limit of {maxBytes.ToString(CultureInfo.InvariantCulture)} bytes. Nothing was restored. "
+                    + "Give the managers more memory: 'swarmctl restore --check' shows how much is needed"
             );
         }
 
@@ -88,7 +88,8 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the backup needs {missing}, which the leader lacks. Add it to every manager and try again. Nothing was restored"
+                $"the backup requires {missing}, which the leader does not have. Add it to every manager and try again. "
+                    + "Nothing was restored"
             );
         }
 
@@ -99,7 +100,7 @@ internal sealed class RestoreSet(long maxBytes) : IDisposable
     public void Dispose() => _check.Dispose();
 
     private static SwarmException Incomplete(string problem) =>
-        new(SwarmErrorCode.InvalidArgument, $"the backup is incomplete or damaged: {problem}. Nothing was restored");
+        new(SwarmErrorCode.InvalidArgument, $"the backup is incomplete or corrupt: {problem}. Nothing was restored");
 
     private IEnumerable<IStoreObject> TakeObjects()
     {

@@ -34,5 +34,5 @@ internal sealed class CaService(StoreWriter writer) : CA.CABase
     private static Cluster GetCluster(StoreWriter writer) =>
         writer.Committed.All<Cluster>().FirstOrDefault() is { RootCa.CaCert.IsEmpty: false } cluster
             ? cluster
-            : throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
+            : throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not initialized yet. Try again in a moment");
 }

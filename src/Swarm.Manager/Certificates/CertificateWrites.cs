@@ -90,7 +90,7 @@ internal static class CertificateWrites
         Node node = transaction.Get<Node>(nodeId)
             ?? throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"node {nodeId} is not a member of this cluster, or was removed. Join again with a token"
+                $"node {nodeId} is not a member of this cluster or has been removed. Rejoin with a join token"
             );
         if (NeedsSignature(node) && node.Certificate.Csr.Equals(request) && node.Certificate.Role == node.Role)
         {

@@ -148,7 +148,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
 
         throw new SwarmException(
             SwarmErrorCode.Unavailable,
-            $"{address} returned HTTP status {(int)status} without a certificate. Check the address of this authority"
+            $"{address} returned HTTP status {(int)status} without a certificate. Check the external CA URL"
         );
     }
 
@@ -163,7 +163,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
                 .ToArray();
         }
 
-        return errors.Length > 0 ? string.Join("; ", errors) : "no reason";
+        return errors.Length > 0 ? string.Join("; ", errors) : "no reason given";
     }
 
     private async Task<(HttpStatusCode Status, byte[] Body)> SendAsync(
@@ -202,8 +202,8 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
                 problem is null
-                    ? $"the external certificate authority at {address} does not respond: {e.Message}"
-                    : $"cannot trust the external certificate authority at {address}: {problem}",
+                    ? $"the external CA at {address} is not responding: {e.Message}"
+                    : $"cannot trust the external CA at {address}: {problem}",
                 e
             );
         }
@@ -211,7 +211,7 @@ public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvi
         {
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"the external certificate authority at {address} did not respond within {Timeout.TotalSeconds:0} s",
+                $"the external CA at {address} did not respond within {Timeout.TotalSeconds:0} s",
                 e
             );
         }

@@ -35,7 +35,7 @@ internal static class ClusterAuthority
             ? new ClusterCa(issuer, new CertificateKeyPair(certificate, key), root.CaCert, GetCrossCertificates(cluster, crossCertificates))
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "this cluster has no key to sign certificates. Add an external certificate authority with its root certificate: "
+                "this cluster has no CA signing key. Add an external CA with its root certificate: "
                     + "swarmctl cluster ca default --external-ca protocol=cfssl,url=https://…"
             );
     }

@@ -51,7 +51,7 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
     /// <returns>The reason no CA is usable, or null if at least one is.</returns>
     public async Task<string?> FindProblemAsync(IReadOnlyList<Uri> addresses, ByteString rootPem, CancellationToken cancellationToken)
     {
-        string problem = "the settings name no external certificate authority for this root certificate";
+        string problem = "no external CA is configured for this root certificate";
         foreach (Uri address in addresses)
         {
             try
@@ -120,7 +120,7 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
                 ? cross
                 : throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"{address} signed the new root certificate with another subject"
+                    $"{address} signed the new root certificate with a different subject"
                 );
         });
     }
@@ -141,7 +141,7 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
             }
         }
 
-        throw error ?? new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has no external certificate authority");
+        throw error ?? new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has no external CA");
     }
 
     // Don't trust the external CA's response. A different subject could give a worker manager privileges.
@@ -152,7 +152,7 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{address} issued a certificate with another subject. Check the settings of this authority"
+                $"{address} issued a certificate with a different subject. Check the external CA's configuration"
             );
         }
     }
@@ -161,6 +161,6 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         authority
         ?? throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            "this manager cannot use external certificate authorities. Set SwarmManagerOptions.ExternalAuthority"
+            $"this manager cannot use external CAs. Set SwarmManagerOptions.{nameof(SwarmManagerOptions.ExternalAuthority)}"
         );
 }

@@ -14,7 +14,7 @@ internal static class JoinTokenCheck
     public static NodeRole GetRole(Cluster? cluster, string token)
     {
         RootCA root = cluster?.RootCa
-            ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
+            ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not initialized yet. Try again in a moment");
         JoinTokens tokens = root.JoinTokens ?? new JoinTokens();
 
         // Always compare both tokens, in constant time, to prevent timing attacks.
@@ -29,8 +29,8 @@ internal static class JoinTokenCheck
         throw parsed.Matches(root.CaCert)
             ? new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "A valid join token is necessary to join this cluster: this token is wrong or was replaced. Get the current token from "
-                    + "'swarmctl cluster inspect default'."
+                "A valid join token is necessary to join this cluster: this token is invalid or has been rotated. "
+                    + "Get the current token from 'swarmctl cluster inspect default'."
             )
             : new SwarmException(
                 SwarmErrorCode.InvalidArgument,

@@ -125,7 +125,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the certificate request has {request.Csr.Length} bytes. The maximum is {CaOptions.MaxRequestBytes}"
+                $"the certificate request is {request.Csr.Length} bytes, which exceeds the limit of {CaOptions.MaxRequestBytes}"
             );
         }
 

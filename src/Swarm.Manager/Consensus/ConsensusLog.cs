@@ -7,31 +7,31 @@ namespace Swarm.Manager;
 /// <summary>Consensus log messages. Event IDs and names are part of the public contract, so don't change existing events.</summary>
 internal static partial class ConsensusLog
 {
-    [LoggerMessage(EventId = 204, Level = LogLevel.Error, Message = "Entry {Index} of term {Term} has an invalid format. It is ignored")]
+    [LoggerMessage(EventId = 204, Level = LogLevel.Error, Message = "Ignoring entry {Index} of term {Term} because its format is invalid")]
     public static partial void EntryUnreadable(ILogger logger, ulong index, ulong term, Exception reason);
 
-    [LoggerMessage(EventId = 205, Level = LogLevel.Error, Message = "The address of member {Id} cannot be read from the log")]
+    [LoggerMessage(EventId = 205, Level = LogLevel.Error, Message = "Failed to read the address of member {Id} from the log")]
     public static partial void MemberUnreadable(ILogger logger, ulong id, Exception reason);
 
     public static void NotDemoted(ILogger logger, string nodeId, Exception reason) => NotDemoted(logger, nodeId, reason.Message);
 
-    [LoggerMessage(EventId = 203, Level = LogLevel.Debug, Message = "The Raft node of this manager failed and has stopped")]
+    [LoggerMessage(EventId = 203, Level = LogLevel.Debug, Message = "This manager's Raft node failed and has stopped")]
     public static partial void ConsensusFailed(ILogger logger, Exception reason);
 
-    [LoggerMessage(EventId = 206, Level = LogLevel.Warning, Message = "Node {NodeId} cannot be demoted now: {Reason}")]
+    [LoggerMessage(EventId = 206, Level = LogLevel.Warning, Message = "Node {NodeId} cannot be demoted right now: {Reason}")]
     private static partial void NotDemoted(ILogger logger, string nodeId, string reason);
 
     [LoggerMessage(
         EventId = 209,
         Level = LogLevel.Warning,
-        Message = "The list of managers could not be saved for the next start: {Reason}"
+        Message = "Failed to save the manager list for the next startup: {Reason}"
     )]
     public static partial void MembersNotKept(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 210,
         Level = LogLevel.Warning,
-        Message = "Old encryption keys of the log could not be deleted: {Reason}. The next key change tries again"
+        Message = "Failed to delete old log encryption keys: {Reason}. Deletion will be retried at the next key rotation"
     )]
     public static partial void KeysNotRetired(ILogger logger, string reason);
 
@@ -41,15 +41,15 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 211,
         Level = LogLevel.Warning,
-        Message = "The cluster has no leader since {Since:u} and rejects changes: "
-            + "{Answering} of {Managers} managers are reachable, at least {Needed} are required. {Advice}"
+        Message = "The cluster has had no leader since {Since:u} and is rejecting changes: "
+            + "{Answering} of {Managers} managers are reachable, but at least {Needed} are required. {Advice}"
     )]
     public static partial void QuorumLost(ILogger logger, int answering, int managers, int needed, DateTimeOffset since, string advice);
 
     [LoggerMessage(
         EventId = 212,
         Level = LogLevel.Information,
-        Message = "Enough managers are reachable again. The cluster had no leader for {Time}"
+        Message = "A quorum of managers is reachable again. The cluster had no leader for {Time}"
     )]
     public static partial void QuorumBack(ILogger logger, string time);
 
@@ -59,18 +59,18 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 217,
         Level = LogLevel.Warning,
-        Message = "Manager {NodeId} joined at {Address}, the address of manager {Former}, which is down. So {Former} is now a worker. "
+        Message = "Manager {NodeId} joined at {Address}, the address of manager {Former}, which is down. {Former} has been demoted to a worker. "
             + "If its state directory is lost, run 'swarmctl node rm {Former}'"
     )]
     public static partial void ManagerReplaced(ILogger logger, string nodeId, string address, string former);
 
-    [LoggerMessage(EventId = 220, Level = LogLevel.Information, Message = "Node {NodeId} ({Hostname}) becomes a manager: {Reason}")]
+    [LoggerMessage(EventId = 220, Level = LogLevel.Information, Message = "Promoting node {NodeId} ({Hostname}) to manager: {Reason}")]
     public static partial void NodePromoted(ILogger logger, string nodeId, string hostname, string reason);
 
-    [LoggerMessage(EventId = 221, Level = LogLevel.Warning, Message = "Node {NodeId} ({Hostname}) becomes a worker: {Reason}")]
+    [LoggerMessage(EventId = 221, Level = LogLevel.Warning, Message = "Demoting node {NodeId} ({Hostname}) to worker: {Reason}")]
     public static partial void NodeDemoted(ILogger logger, string nodeId, string hostname, string reason);
 
-    [LoggerMessage(EventId = 224, Level = LogLevel.Information, Message = "Node {NodeId} ({Hostname}) gives up its vote: {Reason}")]
+    [LoggerMessage(EventId = 224, Level = LogLevel.Information, Message = "Node {NodeId} ({Hostname}) is giving up its vote: {Reason}")]
     public static partial void VoteHandedOver(ILogger logger, string nodeId, string hostname, string reason);
 
     [LoggerMessage(EventId = 222, Level = LogLevel.Warning, Message = "Node {NodeId} ({Hostname}) was removed: {Reason}")]
@@ -79,15 +79,16 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 223,
         Level = LogLevel.Information,
-        Message = "The nodes are enough for {Count} of {Wanted} managers. For more managers, start more nodes with SwarmNodeOptions.Cluster.Managers "
-            + "and with an address in Addresses.Listen that the managers can reach"
+        Message = "There are only enough nodes for {Count} of {Wanted} managers. "
+            + "To get more, start more nodes with SwarmNodeOptions.Cluster.Managers and an Addresses.Listen address that the managers "
+            + "can reach"
     )]
     public static partial void TooFewManagers(ILogger logger, int count, int wanted);
 
-    [LoggerMessage(EventId = 214, Level = LogLevel.Debug, Message = "The addresses of other managers cannot be read now: {Reason}")]
+    [LoggerMessage(EventId = 214, Level = LogLevel.Debug, Message = "Failed to read the other managers' addresses: {Reason}")]
     public static partial void ManagersNotFound(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 216, Level = LogLevel.Warning, Message = "Log of this manager: {Loss}")]
+    [LoggerMessage(EventId = 216, Level = LogLevel.Warning, Message = "Raft log: {Loss}")]
     public static partial void DataRemoved(ILogger logger, string loss);
 
     [LoggerMessage(
@@ -100,12 +101,12 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 225,
         Level = LogLevel.Error,
-        Message = "The log of this manager cannot be used: {Reason}. The manager receives the log from the others, and does not vote until then. "
-            + "Check the disk, and delete the old files when the cluster is healthy"
+        Message = "This manager's log is unusable: {Reason}. The manager will not vote until it has received the log from the other managers. "
+            + "Check the disk, and delete the old files once the cluster is healthy"
     )]
     public static partial void LogDamaged(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 226, Level = LogLevel.Information, Message = "This manager has received the log again, and can vote")]
+    [LoggerMessage(EventId = 226, Level = LogLevel.Information, Message = "This manager's log has been repaired, and it can vote again")]
     public static partial void LogRepaired(ILogger logger);
 
     [LoggerMessage(EventId = 227, Level = LogLevel.Critical, Message = "{Problem}")]
@@ -117,14 +118,14 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 701,
         Level = LogLevel.Warning,
-        Message = "The snapshot for manager {NodeId} at {Address} was not sent: {Error}"
+        Message = "Failed to send a snapshot to manager {NodeId} at {Address}: {Error}"
     )]
     public static partial void SnapshotNotSent(ILogger logger, string nodeId, string address, string error);
 
     [LoggerMessage(
         EventId = 702,
         Level = LogLevel.Error,
-        Message = "Sending to manager {NodeId} at {Address} failed with an unexpected error"
+        Message = "Unexpected error while sending to manager {NodeId} at {Address}"
     )]
     public static partial void Defect(ILogger logger, string nodeId, string address, Exception error);
 
@@ -138,8 +139,9 @@ internal static partial class ConsensusLog
     [LoggerMessage(
         EventId = 705,
         Level = LogLevel.Error,
-        Message = "There are two clusters: manager {NodeId} is not a member of this one, but continues to work with its old state. Both clusters "
-            + "start the same services. After --force-new-cluster, stop the other old managers, delete their state directories, and let them join again"
+        Message = "Split brain: manager {NodeId} is not a member of this cluster but is still running with its old state, so two clusters are "
+            + "starting the same services. After --force-new-cluster, stop the other old managers, delete their state directories and "
+            + "rejoin them"
     )]
     public static partial void OtherCluster(ILogger logger, string nodeId);
 

@@ -168,7 +168,8 @@ public sealed class ManagerConsensus : IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{directory.Path} already contains the state of a manager. Use an empty directory. To restart a manager, use SwarmNode of Swarm.Hosting."
+                $"{directory.Path} already contains manager state. Use an empty directory. "
+                    + "To restart a manager, use SwarmNode from Swarm.Hosting."
             );
         }
 

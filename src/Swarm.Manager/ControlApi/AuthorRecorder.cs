@@ -58,7 +58,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             Summary = string.Join(", ", Summarize(before, after)),
             Stack = CallOrigin.Clean(subject.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel) ?? ""),
         };
-        ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "The last changes and their authors. The managers write these resources.");
+        ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "Recent changes and their authors. Maintained by the managers.");
         string id = Ring.MakeRoom(tx);
 
         // Resource names are shared across kinds, so use an unpredictable suffix that cannot be claimed in advance.

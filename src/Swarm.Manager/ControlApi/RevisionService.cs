@@ -35,7 +35,7 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
         string reason = service.UpdateStatus?.State switch
         {
             UpdateStatus.Types.UpdateState.Paused => $"its update has failed. See \"swarmctl service why {name}\"",
-            _ when Canaries.GetCount(service.Spec) > 0 => "no update waits",
+            _ when Canaries.GetCount(service.Spec) > 0 => "no update is waiting for promotion",
             _ => $"start an update with \"swarmctl service update {name} --update-canary 1\" and your change",
         };
         Promotable.Require(service.HasActiveCanaries(), name, reason);

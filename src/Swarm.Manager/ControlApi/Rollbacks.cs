@@ -27,11 +27,11 @@ internal static class Rollbacks
         if (history.FirstOrDefault(r => r.Number == number) is not { } revision)
         {
             string numbers = string.Join(", ", history.Select(static r => r.Number));
-            throw ControlRules.ServiceRevision.Rejection(name, number, $"its history has the revisions {numbers}");
+            throw ControlRules.ServiceRevision.Rejection(name, number, $"its history contains revisions {numbers}");
         }
 
         ServiceSpec spec = revision.Spec
-            ?? throw ControlRules.ServiceRevision.Rejection(name, number, "its spec was too large for the history");
+            ?? throw ControlRules.ServiceRevision.Rejection(name, number, "its spec was too large to keep in the history");
         if (ServiceRevisions.FindCurrent(stored, history)?.Number == number)
         {
             return null;

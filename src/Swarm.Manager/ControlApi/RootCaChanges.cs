@@ -73,7 +73,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
             IReadOnlyList<Uri> addresses = ExternalSigner.GetAddresses(config, root.CaCert, root.CaCert);
             ControlRules.ClusterExternalSigner.Require(
                 addresses.Count > 0,
-                "the settings name no authority for the current root certificate"
+                "no external CA is configured for the current root certificate"
             );
             cross = await external.CrossSignAsync(addresses, root.CaCert, next, cancellationToken);
         }
@@ -115,8 +115,8 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
 
         ControlRules.ClusterSigningCertificate.Require(
             issuer.FindDamage(certificate, null) is null,
-            "it must be self-signed, and not damaged. Its signature needs SHA-256, SHA-384 or SHA-512, "
-                + "and ECDSA or RSA with at least 2048 bits. RSA-PSS is not supported"
+            "it must be a well-formed, self-signed certificate. Its signature must use SHA-256, SHA-384 or SHA-512, with ECDSA or RSA (at "
+                + "least 2048 bits). RSA-PSS is not supported"
         );
         ControlRules.ClusterSigningCertificate.Require(
             authority.NotAfter >= time.GetUtcNow() + MinValidity,
@@ -133,7 +133,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
         // With the same key, nodes could not tell the new root from the old one.
         ControlRules.ClusterSigningCertificate.Require(
             certificate.Equals(PemCertificates.Normalize(root.CaCert)) || !issuer.IsKeyOf(root.CaCert, config.SigningCaKey),
-            "it must have another key than the current root certificate"
+            "it must use a different key from the current root certificate"
         );
     }
 

@@ -388,7 +388,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     public NodeSession CheckSession(string nodeId, string sessionId) => _isServing ? _sessions.Check(nodeId, sessionId) : throw NoLeader();
 
     private static SwarmException NoLeader() =>
-        new(SwarmErrorCode.NotLeader, "this manager has no contact with a leader. Try another manager, or try again in a moment");
+        new(SwarmErrorCode.NotLeader, "this manager is not in contact with a leader. Try another manager, or try again in a moment");
 
     private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasEnded());
 
@@ -411,7 +411,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         return description?.CalculateSize() > MaxDescriptionBytes
             ? throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the description of the node is larger than {MaxDescriptionBytes} bytes"
+                $"the node description exceeds {MaxDescriptionBytes} bytes"
             )
             : node;
     }

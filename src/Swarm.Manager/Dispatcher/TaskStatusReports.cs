@@ -127,7 +127,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the status of task {update.TaskId} has {size} bytes. The maximum is {MaxStatusBytes}"
+                    $"the status of task {update.TaskId} is {size} bytes, which exceeds the limit of {MaxStatusBytes}"
                 );
             }
 
@@ -140,7 +140,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
             && (_waiting.Count + writes.Count > options.MaxStatusQueue || _waitingBytes > MaxWaitingBytes)
         )
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "too many task statuses are waiting. Report again in a moment");
+            throw new SwarmException(SwarmErrorCode.Unavailable, "too many task status updates are pending. Try again in a moment");
         }
 
         return writes;

@@ -130,14 +130,16 @@ internal sealed class AcmeClient : IDisposable
         return error switch
         {
             SwarmException => error.Message,
-            OperationCanceledException => $"the authority {url} has not completed the request in {MaxDuration.TotalMinutes:0} minutes",
+            OperationCanceledException => $"the CA {url} did not complete the request within {MaxDuration.TotalMinutes:0} minutes",
             HttpRequestException when reason.Contains(nameof(X509ChainStatusFlags.NotTimeValid), StringComparison.Ordinal) =>
-                $"the certificate of the authority {url} is not valid at {time.GetUtcNow():u}, the time of the leader. Check the clocks of the managers",
+                $"the certificate of the CA {url} is not valid at {time.GetUtcNow():u}, according to the leader's clock. "
+                    + "Check the managers' clocks",
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
-                $"the leader does not trust the authority {url}: {reason}. Set its root with 'swarmctl cluster update --acme-root FILE'",
+                $"the leader does not trust the CA {url}: {reason}. "
+                    + "Set its root certificate with 'swarmctl cluster update --acme-root FILE'",
             HttpRequestException =>
-                $"the leader cannot reach the authority {url}: {reason}. Allow connections from all managers to this address",
-            _ => $"the response of the authority {url} is not valid: {reason}. Check 'swarmctl cluster update --acme-url'",
+                $"the leader cannot reach the CA {url}: {reason}. Allow connections from all managers to this address",
+            _ => $"the CA {url} returned an invalid response: {reason}. Check 'swarmctl cluster update --acme-url'",
         };
     }
 
@@ -158,7 +160,7 @@ internal sealed class AcmeClient : IDisposable
 
     private static string OneLine(string text) => ForeignText.Clean(text[..Math.Min(text.Length, MaxDetail)]).TrimEnd('.', ' ');
 
-    private static string Detail(JsonNode? problem) => OneLine((string?)problem?["detail"] ?? "it names no reason");
+    private static string Detail(JsonNode? problem) => OneLine((string?)problem?["detail"] ?? "no reason given");
 
     private static SwarmException Failure(string message) => new(SwarmErrorCode.Unavailable, message);
 
@@ -171,7 +173,7 @@ internal sealed class AcmeClient : IDisposable
         if (first.Date is { } date && (date - _time.GetUtcNow()).Duration() > MaxClockSkew)
         {
             throw Failure(
-                $"the clock of the leader shows {_time.GetUtcNow():u}, but the clock of the authority {date:u}. Correct the clocks of the managers"
+                $"the leader's clock shows {_time.GetUtcNow():u}, but the CA's clock shows {date:u}. Correct the managers' clocks"
             );
         }
 
@@ -198,7 +200,7 @@ internal sealed class AcmeClient : IDisposable
         order = await RepeatAsync(() => PollAsync(orderUrl, "processing", "ready"));
         return Text(order, "status") == "valid"
             ? $"{(await RepeatAsync(() => PostAsync(Text(order, "certificate"), null))).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
-            : throw Failure($"the authority has not issued the certificate: {Detail(order["error"])}");
+            : throw Failure($"the CA did not issue the certificate: {Detail(order["error"])}");
     }
 
     // If the response is lost, only the order status shows whether the CA accepted the request. Check it after a rejection too, since that
@@ -276,7 +278,7 @@ internal sealed class AcmeClient : IDisposable
         if (Text(authorization, "status") == "pending")
         {
             JsonNode challenge = FindChallenge(authorization)
-                ?? throw Failure("the authority does not offer the challenge HTTP-01. Use another authority, or an own certificate");
+                ?? throw Failure("the CA does not offer the HTTP-01 challenge. Use a different CA or your own certificate");
             if (Text(challenge, "status") == "pending")
             {
                 await PostAsync(Text(challenge, "url"), new JsonObject());
@@ -290,9 +292,9 @@ internal sealed class AcmeClient : IDisposable
             JsonNode? problem = FindChallenge(authorization)?["error"];
             throw Failure(
                 (string?)problem?["type"] == ErrorPrefix + "caa"
-                    ? $"the CAA records of {host} do not allow this authority: {Detail(problem)}"
-                    : $"the name {host} does not lead to a gateway of this cluster. The authority reports: {Detail(problem)}. "
-                        + "Check that all its DNS records lead to running gateways, and that their port 80 is open"
+                    ? $"the CAA records for {host} do not allow this CA: {Detail(problem)}"
+                    : $"{host} does not point to a gateway of this cluster. The CA reported: {Detail(problem)}. "
+                        + "Check that all of its DNS records point to running gateways and that port 80 is open on them"
             );
         }
     }
@@ -379,7 +381,7 @@ internal sealed class AcmeClient : IDisposable
         }
         catch (OperationCanceledException) when (!_cancellation.IsCancellationRequested)
         {
-            throw new HttpRequestException($"no response in {ResponseTimeout.TotalSeconds:0} seconds");
+            throw new HttpRequestException($"no response within {ResponseTimeout.TotalSeconds:0} seconds");
         }
         catch (SocketException e)
         {
@@ -398,19 +400,19 @@ internal sealed class AcmeClient : IDisposable
         string detail = Detail(response.Problem);
         if ((string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"a limit of the authority is reached: {detail}")
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"a CA rate limit was reached: {detail}")
             {
                 Reason = RateLimitReason,
             };
         }
 
-        throw Failure($"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {detail}");
+        throw Failure($"the CA {_settings.Url} rejected the request with status {(int)response.Status}: {detail}");
     }
 
     private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)
     {
-        public JsonNode Json => JsonNode.Parse(Body) ?? throw new JsonException("it is empty");
+        public JsonNode Json => JsonNode.Parse(Body) ?? throw new JsonException("the body is empty");
 
-        public string Location => LocationHeader?.OriginalString ?? throw new JsonException("the header Location is missing");
+        public string Location => LocationHeader?.OriginalString ?? throw new JsonException("the Location header is missing");
     }
 }

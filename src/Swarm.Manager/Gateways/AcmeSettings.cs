@@ -34,17 +34,17 @@ internal sealed record AcmeSettings(string Url, string Contact, string Root)
     {
         if (!Uri.TryCreate(Url, UriKind.Absolute, out Uri? url) || url.Scheme != Uri.UriSchemeHttps)
         {
-            return $"the address of the authority is \"{Url}\": use an address with HTTPS, such as {LetsEncrypt}";
+            return $"the ACME URL \"{Url}\" is invalid: use an HTTPS URL, such as {LetsEncrypt}";
         }
 
         if (Contact.Length > 0 && !(MailAddress.TryCreate(Contact, out MailAddress? mail) && mail.Address == Contact))
         {
-            return $"the contact for the authority is \"{Contact}\": use one e-mail address";
+            return $"the ACME contact \"{Contact}\" is invalid: use a single email address";
         }
 
         if (Root.Length > 0 && (!PemEncoding.TryFind(Root, out _) || Root.Contains("PRIVATE KEY", StringComparison.Ordinal)))
         {
-            return "the root of the authority is not valid: use certificates in PEM, without a private key";
+            return "the ACME root is invalid: use PEM certificates without a private key";
         }
 
         return null;

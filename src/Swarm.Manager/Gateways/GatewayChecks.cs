@@ -24,7 +24,7 @@ internal static class GatewayChecks
             return;
         }
 
-        RequireAdministrator(state, change.Caller, $"the labels {GatewayLabels.Prefix}* of a service");
+        RequireAdministrator(state, change.Caller, $"a service's {GatewayLabels.Prefix}* labels");
 
         if (!LabelReader.TryRead(new Service { Spec = spec }, out PublishedService? published, out string? problem))
         {
@@ -47,7 +47,7 @@ internal static class GatewayChecks
     {
         if (GatewayLabels.IsAllowedOn(changed) != GatewayLabels.IsAllowedOn(stored))
         {
-            RequireAdministrator(state, caller, $"the label {GatewayLabels.NodeLabel} of a node");
+            RequireAdministrator(state, caller, $"a node's {GatewayLabels.NodeLabel} label");
         }
     }
 
@@ -57,7 +57,7 @@ internal static class GatewayChecks
         var settings = AcmeSettings.Of(changed.Spec);
         if (settings != AcmeSettings.Of(stored.Spec))
         {
-            RequireAdministrator(state, caller, "the authority for host names");
+            RequireAdministrator(state, caller, "the ACME settings");
             string? problem = settings.FindProblem();
             GatewayRules.Setting.Require(problem is null, problem);
         }

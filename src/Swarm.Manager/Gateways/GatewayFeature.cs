@@ -30,7 +30,7 @@ internal sealed class GatewayFeature : BuiltInFeature
             // This is no longer the previous spec, so it needs a new version.
             Version = null,
             Message =
-                $"{change.Message}. The labels for gateways stay, because service {taken.Service} is now published at {taken.Address}",
+                $"{change.Message}. The gateway labels were kept because service {taken.Service} is now published at {taken.Address}",
         };
     }
 

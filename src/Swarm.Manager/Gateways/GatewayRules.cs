@@ -9,7 +9,7 @@ internal static class GatewayRules
     public static readonly SpecRule Administrator = new(
         "gateway-administrator",
         SwarmErrorCode.PermissionDenied,
-        "only an administrator can change {0}, not a program on a worker: do it on a manager, or with a client file"
+        "only an administrator, not an application on a worker, can change {0}: make the change on a manager or with a client file"
     );
 
     public static readonly SpecRule Setting = new("gateway-setting", SwarmErrorCode.InvalidArgument, "{0}");
@@ -17,6 +17,6 @@ internal static class GatewayRules
     public static readonly SpecRule HostTaken = new(
         "host-taken",
         SwarmErrorCode.InvalidArgument,
-        "service {1} is already published at {0}: use another host name, or another path with the label " + GatewayLabels.Path
+        "service {1} is already published at {0}: use a different host name, or set a different path with the label " + GatewayLabels.Path
     );
 }

@@ -38,7 +38,7 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
                 HostStatus status = HostRecords.Read(stored)
                     ?? throw new SwarmException(
                         SwarmErrorCode.NotFound,
-                        $"no service has the host name {request.Host}. 'swarmctl host ls' shows all names"
+                        $"no service has the host name {request.Host}. 'swarmctl host ls' lists all host names"
                     );
                 if (status.NextAttemptAt is null)
                 {
@@ -153,7 +153,7 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "this worker may not run a gateway, because gateways receive private keys. To allow it, run on a manager: "
+                "this worker is not allowed to run a gateway because gateways receive private keys. To allow it, run this on a manager: "
                     + $"swarmctl node update {caller.NodeId} --label-add {GatewayLabels.NodeLabel}=true"
             );
         }

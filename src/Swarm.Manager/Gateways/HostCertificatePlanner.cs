@@ -175,7 +175,7 @@ internal sealed class HostCertificatePlanner
             else if (now < valid.Start)
             {
                 status.Problem =
-                    $"the certificate is valid only from {valid.Start:u}: wait, or replace it with 'swarmctl secret update {own} FILE'";
+                    $"the certificate is not valid until {valid.Start:u}: wait, or replace it with 'swarmctl secret update {own} FILE'";
             }
             else if (valid.End - ExpiryWarning < now && valid.RenewAt < now)
             {
@@ -280,12 +280,12 @@ internal sealed class HostCertificatePlanner
             !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
         if (host.StartsWith('*') || IPAddress.TryParse(host, out _))
         {
-            return $"the cluster requests no certificates for names with * or for addresses. {Advice}";
+            return $"the cluster does not request certificates for wildcard names or IP addresses. {Advice}";
         }
 
         if (isPrivate && authority == AcmeSettings.LetsEncrypt)
         {
-            return $"Let's Encrypt issues no certificates for private names and for examples. {Advice}";
+            return $"Let's Encrypt does not issue certificates for private or example domains. {Advice}";
         }
 
         return null;

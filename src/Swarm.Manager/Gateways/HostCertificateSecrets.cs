@@ -63,9 +63,9 @@ internal static class HostCertificateSecrets
     /// <summary>Explains why a user-provided secret is unusable and how to fix it.</summary>
     public static string DescribeUnusable(Secret? secret, string name, string host) =>
         secret is null
-            ? $"there is no secret {name}: create it, or remove the label {GatewayLabels.Certificate}"
-            : $"secret {secret.Spec.Annotations.Name} has no certificate for {host} with its key: "
-                + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM";
+            ? $"secret {name} does not exist: create it or remove the label {GatewayLabels.Certificate}"
+            : $"secret {secret.Spec.Annotations.Name} does not contain a certificate and matching key for {host}: "
+                + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM format";
 
     /// <summary>Gets the directory URL of the CA that issued a secret's certificate.</summary>
     public static string? GetAuthority(Secret? secret) => LabelValues.Find(secret?.Spec?.Annotations, AcmeSettings.UrlLabel);

@@ -84,7 +84,7 @@ internal sealed class HostKeeper(
             tx.Remove<Resource>(stored.Id);
         }
 
-        ManagedKinds.EnsureExists(tx, HostRecords.Kind, "The state of each host name. The managers write these resources.");
+        ManagedKinds.EnsureExists(tx, HostRecords.Kind, "The state of each host name. Maintained by the managers.");
         tx.Create(
             new Resource
             {
@@ -225,12 +225,13 @@ internal sealed class HostKeeper(
         }
         else if (validity is not { } valid)
         {
-            error = "the authority has sent a certificate that does not belong to the request";
+            error = "the CA returned a certificate that does not match the request";
         }
         else if (valid.RenewAt <= now || valid.Start - AcmeClient.MaxClockSkew >= now)
         {
             error =
-                $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. Check the clocks of the managers";
+                $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. "
+                    + "Check the managers' clocks";
         }
         else
         {
@@ -285,13 +286,13 @@ internal sealed class HostKeeper(
 /// </summary>
 internal static partial class HostLog
 {
-    [LoggerMessage(EventId = 295, Level = LogLevel.Information, Message = "{Host} has a new certificate. It is valid until {End}")]
+    [LoggerMessage(EventId = 295, Level = LogLevel.Information, Message = "Obtained a new certificate for {Host}, valid until {End}")]
     public static partial void CertificateIssued(ILogger logger, string host, string end);
 
     [LoggerMessage(
         EventId = 296,
         Level = LogLevel.Warning,
-        Message = "{Host} has no new certificate: {Reason}. The next attempt is at {Next}"
+        Message = "Failed to obtain a certificate for {Host}: {Reason}. The next attempt is at {Next}"
     )]
     public static partial void CertificateNotIssued(ILogger logger, string host, string reason, string next);
 }

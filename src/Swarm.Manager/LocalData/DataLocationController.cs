@@ -320,7 +320,7 @@ internal sealed class DataLocationController : IController
         ManagedKinds.Write(
             tx,
             DataLocationRecords.Kind,
-            "The nodes of local volumes. The managers write these resources.",
+            "The node on which each local volume is stored. Maintained by the managers.",
             id,
             location,
             id

@@ -16,19 +16,20 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
     public static readonly SpecRule TaskWaits = new(
         "data-task-waits",
         SwarmErrorCode.FailedPrecondition,
-        "no {0} waits for the node with its data, so nothing has changed. To move a running task without its data, first drain its node"
+        "no {0} is waiting for the node that has its data, so nothing was changed. "
+            + "To move a running task without its data, drain its node first"
     );
 
     public static readonly SpecRule CopyIsUsable = new(
         "data-copy-usable",
         SwarmErrorCode.FailedPrecondition,
-        "cannot use the copy of the volume {0}, so nothing has changed. Its node must report it, and exactly one waiting task must need it"
+        "cannot use the copy of volume {0}, so nothing was changed. Its node must report it, and exactly one waiting task must need it"
     );
 
     public static readonly SpecRule CopyIsFree = new(
         "data-copy-free",
         SwarmErrorCode.FailedPrecondition,
-        "{0} uses this volume, so nothing has changed. Two tasks must not write to one volume: copy the data to another node"
+        "{0} is using this volume, so nothing was changed. Two tasks must not write to the same volume: copy the data to another node"
     );
 
     /// <summary>

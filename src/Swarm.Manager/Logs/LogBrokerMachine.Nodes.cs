@@ -13,7 +13,7 @@ internal sealed partial class LogBrokerMachine
     // Caps notices about pending tasks so that they cannot fill the reader's buffer.
     private const int MaxPendingTaskMessages = 100;
 
-    private const string NotConnected = "is not connected. The logs of its tasks are missing";
+    private const string NotConnected = "is not connected. Its task logs are unavailable";
 
     /// <summary>Starts a subscription for a reader.</summary>
     /// <param name="stream">The reader's stream ID.</param>
@@ -64,7 +64,7 @@ internal sealed partial class LogBrokerMachine
             _listenerStreams.Remove(before.Stream);
             Outputs.Close(
                 before.Stream,
-                new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for subscriptions")
+                new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer subscription stream")
             );
         }
 
@@ -103,7 +103,7 @@ internal sealed partial class LogBrokerMachine
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"there is no subscription {message.SubscriptionId}. The reader may have closed it"
+                $"subscription {message.SubscriptionId} does not exist. The reader may have closed it"
             );
         }
 
@@ -114,7 +114,7 @@ internal sealed partial class LogBrokerMachine
             )
         )
         {
-            throw new SwarmException(SwarmErrorCode.PermissionDenied, "a node can publish only log lines of its own tasks");
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, "a node can publish logs only for its own tasks");
         }
 
         foreach (LogMessage line in message.Messages)
@@ -177,7 +177,7 @@ internal sealed partial class LogBrokerMachine
                 && node.State == LogNodeState.Publishing
             )
             {
-                ReportMissing(subscription, nodeId, node, "has lost the connection. Log lines may be missing", now);
+                ReportMissing(subscription, nodeId, node, "lost its connection. Log lines may be missing", now);
                 Flush(subscription, now);
             }
         }
@@ -213,7 +213,7 @@ internal sealed partial class LogBrokerMachine
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the maximum of {_subscriptions.Count} log readers is reached. Close a reader, then try again"
+                $"the limit of {_subscriptions.Count} log readers has been reached. Close a reader and try again"
             );
         }
     }
@@ -237,7 +237,7 @@ internal sealed partial class LogBrokerMachine
                 var context = new LogContext { ServiceId = task.ServiceId, TaskId = task.Id };
                 subscription.AddNotice(
                     context,
-                    $"task {ObjectNaming.GetName(task)} has no log lines yet, because it waits for a node",
+                    $"task {ObjectNaming.GetName(task)} has no logs yet because it is waiting for a node",
                     now
                 );
             }
@@ -247,7 +247,7 @@ internal sealed partial class LogBrokerMachine
         {
             subscription.AddNotice(
                 new LogContext(),
-                $"{waiting - MaxPendingTaskMessages} more tasks have no log lines yet, because they wait for nodes",
+                $"{waiting - MaxPendingTaskMessages} more tasks have no logs yet because they are waiting for nodes",
                 now
             );
         }
@@ -287,7 +287,7 @@ internal sealed partial class LogBrokerMachine
         switch (_view!.Get<Node>(nodeId))
         {
             case null:
-                ReportMissing(subscription, nodeId, node, "was removed from the cluster. The logs of its tasks are lost", now);
+                ReportMissing(subscription, nodeId, node, "was removed from the cluster. Its task logs are lost", now);
                 break;
             case { Status.State: NodeStatus.Types.State.Down }:
                 ReportMissing(subscription, nodeId, node, NotConnected, now);
@@ -334,7 +334,7 @@ internal sealed partial class LogBrokerMachine
             // Include nodes that are not connected yet. If such a node connected later and did not respond, the reader would wait forever.
             if (node.State is LogNodeState.Requested or LogNodeState.Connecting)
             {
-                string what = node.State == LogNodeState.Requested ? "does not respond. The logs of its tasks are missing" : NotConnected;
+                string what = node.State == LogNodeState.Requested ? "is not responding. Its task logs are unavailable" : NotConnected;
                 ReportMissing(subscription, nodeId, node, what, now);
             }
         }

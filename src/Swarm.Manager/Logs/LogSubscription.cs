@@ -152,7 +152,7 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
             string count = _dropped.ToString(CultureInfo.InvariantCulture);
             _dropped = 0;
             _dropping = false;
-            AddNotice(new LogContext(), $"… {count} lines dropped, because this reader was too slow", now);
+            AddNotice(new LogContext(), $"… {count} lines dropped because this reader was too slow", now);
         }
 
         var message = new SubscribeLogsMessage();

@@ -216,7 +216,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
             ManagerLog.StreamFailed(_logger, typeof(T).Name, e);
             Close(
                 stream,
-                new SwarmException(SwarmErrorCode.Internal, "the manager could not process a message. Its log has the reason", e)
+                new SwarmException(SwarmErrorCode.Internal, "the manager failed to process a message. See the manager's log", e)
             );
         }
     }

@@ -260,7 +260,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
                 node.Stream,
                 new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    "the node applies changes of its networks too slowly. It must read them again."
+                    "the node is applying network changes too slowly and must read its networks again."
                 )
             );
             OnStreamClosed(node.Stream, now);

@@ -74,7 +74,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
         string nodeId = context.GetCaller().NodeId;
         if (!await requests.MoveNext(cancellationToken))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must contain the id of the session");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must contain the session ID");
         }
 
         FollowNetworksRequest first = requests.Current;

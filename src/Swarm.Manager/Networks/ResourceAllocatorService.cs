@@ -27,7 +27,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         Require(
             request.CalculateSize() <= MaxRequestBytes,
             SwarmErrorCode.InvalidArgument,
-            $"the request has {request.CalculateSize()} bytes, but the maximum is {MaxRequestBytes}"
+            $"the request is {request.CalculateSize()} bytes, which exceeds the limit of {MaxRequestBytes}"
         );
         string nodeId = context.GetCaller().NodeId;
         return writer.SubmitAsync<AttachNetworkResponse>(
@@ -166,7 +166,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         Require(
             free > 0,
             SwarmErrorCode.ResourceExhausted,
-            $"node {nodeId} has {maxAttachments} containers in networks of the cluster, which is the maximum. Remove containers first"
+            $"node {nodeId} has reached the limit of {maxAttachments} containers attached to cluster networks. "
+                + "Remove some containers first"
         );
     }
 }

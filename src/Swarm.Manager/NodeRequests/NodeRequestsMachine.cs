@@ -88,7 +88,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         if (_nodes.Remove(nodeId, out RequestedNode? before))
         {
             _nodeStreams.Remove(before.Stream);
-            Outputs.Close(before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests"));
+            Outputs.Close(before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer request stream"));
         }
 
         var node = new RequestedNode(stream, nodeId)
@@ -150,7 +150,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
     {
         if (!_calls.TryGetValue(callId, out ImageCall? call) || call.NodeId != nodeId || call.State != ImageCallState.Requested)
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
+            throw new SwarmException(SwarmErrorCode.NotFound, "the client has already closed its request");
         }
 
         call.State = ImageCallState.Connected;

@@ -24,7 +24,7 @@ internal sealed class ConstraintEnforcer : IController
 
     private const string ConstraintsNotMet = "assigned node no longer meets constraints";
     private const string ResourcesMissing = "assigned node no longer has the resources that its tasks reserve";
-    private const string CannotStart = "assigned node cannot start the task now";
+    private const string CannotStart = "assigned node cannot start the task right now";
 
     private readonly WorkQueue<string> _nodes = new();
 

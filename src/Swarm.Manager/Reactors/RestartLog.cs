@@ -58,12 +58,12 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
 
         if (node.HasEndedWith(task))
         {
-            return "the program of its node has ended, or has lost its connection";
+            return "its node's process exited or lost its connection";
         }
 
         if (node.IsLeaving())
         {
-            return "its node shuts down";
+            return "its node is shutting down";
         }
 
         if (node.IsDrainedOrLeaving())
@@ -76,7 +76,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
             return null;
         }
 
-        return "it moves to another node, or it is no longer needed there";
+        return "it is moving to another node or is no longer needed there";
     }
 
     private void OnNode(Node old, Node node)
@@ -130,22 +130,22 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
     [LoggerMessage(EventId = 230, Message = "Node {Node} is DOWN: {Reason}")]
     private static partial void NodeDown(ILogger logger, LogLevel level, string node, string reason);
 
-    [LoggerMessage(EventId = 231, Level = LogLevel.Information, Message = "Node {Node} has returned")]
+    [LoggerMessage(EventId = 231, Level = LogLevel.Information, Message = "Node {Node} is back online")]
     private static partial void NodeReturned(ILogger logger, string node);
 
-    [LoggerMessage(EventId = 232, Level = LogLevel.Information, Message = "Task {Task} on {Node} has ended as {State}: {Reason}")]
+    [LoggerMessage(EventId = 232, Level = LogLevel.Information, Message = "Task {Task} on {Node} terminated with state {State}: {Reason}")]
     private static partial void TaskEnded(ILogger logger, string task, string node, TaskState state, string reason);
 
-    [LoggerMessage(EventId = 233, Level = LogLevel.Information, Message = "Task {Task} on {Node} must stop, because {Reason}")]
+    [LoggerMessage(EventId = 233, Level = LogLevel.Information, Message = "Stopping task {Task} on {Node} because {Reason}")]
     private static partial void TaskStopped(ILogger logger, string task, string node, string reason);
 
-    [LoggerMessage(EventId = 234, Level = LogLevel.Information, Message = "Service {Service} replaces its tasks: {Reason}")]
+    [LoggerMessage(EventId = 234, Level = LogLevel.Information, Message = "Service {Service} is replacing its tasks: {Reason}")]
     private static partial void UpdateStarted(ILogger logger, string service, string reason);
 
     [LoggerMessage(
         EventId = 235,
         Level = LogLevel.Warning,
-        Message = "Two machines run as node {Node}. The one at {Address} has a copy of its state directory, and is rejected"
+        Message = "Two machines are running as node {Node}. The one at {Address} has a copy of the node's state directory and was rejected"
     )]
     private static partial void NodeCopied(ILogger logger, string node, string address);
 }

@@ -50,7 +50,7 @@ internal static class SandboxSpecs
     public static void ValidateDuration(Duration? duration, string name)
     {
         TimeSpan value = duration.OrDefault(TimeSpan.Zero);
-        Require(value > TimeSpan.Zero && value.TotalDays <= MaxDays, $"the {name} must be positive, and at most {MaxDays} days");
+        Require(value > TimeSpan.Zero && value.TotalDays <= MaxDays, $"the {name} must be positive and at most {MaxDays} days");
     }
 
     /// <summary>Hashes what must match when an ID is reused: everything but durations, user labels and registry credentials.</summary>
@@ -122,13 +122,13 @@ internal static class SandboxSpecs
     {
         Require(spec is { Task: not null }, "the request needs a spec with a task");
         int bytes = spec.CalculateSize();
-        Require(bytes <= MaxSpecBytes, $"the spec has {bytes} bytes, but the maximum is {MaxSpecBytes}. Pass large values as files");
+        Require(bytes <= MaxSpecBytes, $"the spec is {bytes} bytes, which exceeds the limit of {MaxSpecBytes}. Pass large values as files");
         int labelBytes = new Annotations { Labels = { spec.Labels } }.CalculateSize();
-        Require(labelBytes <= MaxLabelBytes, $"the labels have {labelBytes} bytes, but the maximum is {MaxLabelBytes}");
+        Require(labelBytes <= MaxLabelBytes, $"the labels total {labelBytes} bytes, which exceeds the limit of {MaxLabelBytes}");
         ValidateDuration(spec.Lifetime, "lifetime");
         ValidateDuration(spec.PlacementTimeout, "placement timeout");
         ValidateDuration(spec.StartTimeout, "start timeout");
-        ValidateDuration(spec.LostAfter, "time that the node may be down");
+        ValidateDuration(spec.LostAfter, "lost-node timeout");
         if (spec.IdleTimeout is not null)
         {
             Require(!spec.IsRun, "a run cannot have an idle timeout");
@@ -145,7 +145,7 @@ internal static class SandboxSpecs
     private static void ValidateName(string value, string name) =>
         Require(
             ForeignText.IsPrintable(value, MaxNameLength),
-            $"the {name} must have 1 to {MaxNameLength} characters, and no control characters"
+            $"the {name} must have 1 to {MaxNameLength} characters and no control characters"
         );
 
     private static void Require([DoesNotReturnIf(false)] bool condition, string message)

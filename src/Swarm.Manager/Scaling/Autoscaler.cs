@@ -84,7 +84,7 @@ internal sealed class Autoscaler
         }
         else if (replicas == stable)
         {
-            why = $". The highest need in the last {GoDuration.Format(settings.Window)} was {replicas}";
+            why = $". Peak demand in the last {GoDuration.Format(settings.Window)} was {replicas}";
         }
         else
         {
@@ -150,12 +150,12 @@ internal sealed class Autoscaler
             };
         if (load.IsTotal && (load.IsKnown || load.Sum > 0))
         {
-            return $"{name}: {Format(load.Sum)} for {current} {(current == 1 ? "task" : "tasks")}, the target is {Format(target.Value)} for each task";
+            return $"{name}: {Format(load.Sum)} for {current} {(current == 1 ? "task" : "tasks")}, target is {Format(target.Value)} per task";
         }
 
         if (load.Measured > 0)
         {
-            return $"{name}: {Format(load.Sum / load.Measured)} for each task, the target is {Format(target.Value)}";
+            return $"{name}: {Format(load.Sum / load.Measured)} per task, target is {Format(target.Value)}";
         }
 
         return $"{name}: no value";

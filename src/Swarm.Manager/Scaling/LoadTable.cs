@@ -90,7 +90,7 @@ internal sealed class LoadTable
                 }
                 else
                 {
-                    error = FormattableString.Invariant($"its value is {value.Value}, but must be a number from 0");
+                    error = FormattableString.Invariant($"its value is {value.Value}, but must be a non-negative number");
                 }
 
                 _values[$"{value.Source} {(value.TaskId.Length > 0 ? value.TaskId : nodeId)}"] = (value.WithError(error), now);

@@ -307,7 +307,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
                 return new(
                     load.Target.Source,
                     $"cannot read {load.Target.Metric ?? load.Target.Source}: {error?.TrimEnd('.') ?? "no node reports it"}. "
-                        + "The service keeps the tasks that may be needed. Correct the source, or scale on another target"
+                        + "The service is keeping the tasks it may need. Fix the source or scale on another target"
                 );
             }
         }
@@ -316,8 +316,8 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
             ? ScalingProblem.None
             : new(
                 "nodes",
-                $"node {silent.Description?.Hostname ?? silent.Id} does not report its connections, so they count as load. "
-                    + "Check the log of the node. If it is a Docker Engine or has an older version, upgrade it or scale on another target"
+                $"node {silent.Description?.Hostname ?? silent.Id} is not reporting its connections, so they are counted as load. "
+                    + "Check the node's log. If it is a Docker Engine or runs an older version, upgrade it or scale on another target"
             );
     }
 

@@ -78,7 +78,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
             return true;
         }
 
-        ManagedKinds.EnsureExists(tx, ScalingRecords.Kind, "Decisions of automatic scaling. The managers write these resources.");
+        ManagedKinds.EnsureExists(tx, ScalingRecords.Kind, "Autoscaling decisions. Maintained by the managers.");
         tx.Create(
             new Resource
             {

@@ -19,7 +19,7 @@ public abstract class CronPlanner
     private const int ShortHistoryEntries = 5;
     private const int ShortHistoryMisfires = 100;
     private const int MaxCountedMisfires = 10_000;
-    private const string PreviousRuns = "the previous run had not ended";
+    private const string PreviousRuns = "the previous run was still in progress";
 
     // The assumed maximum clock skew between managers. A new leader that lags by less than this isn't reported as a problem.
     private static readonly TimeSpan MaxClockSkew = TimeSpan.FromMinutes(1);
@@ -146,11 +146,11 @@ public abstract class CronPlanner
         TimeZoneInfo offset = TimeZoneInfo.CreateCustomTimeZone("offset", TimeSpan.FromMinutes(Status.UtcOffsetMinutes), null, null);
         if (Status.Rule == Rule && TryReadRule(offset, out schedule, out _))
         {
-            problem = $"the leader starts the runs with the last known offset from UTC, because {problem}";
+            problem = $"the leader is scheduling runs with the last known UTC offset because {problem}";
             return schedule;
         }
 
-        problem = $"the leader starts no runs, because {problem}";
+        problem = $"the leader is not starting any runs because {problem}";
         Status.Next = null;
         Status.Rule = "";
         return null;
@@ -264,7 +264,7 @@ public abstract class CronPlanner
         // The last run was started manually or by a SwarmKit leader, which keeps no history.
         if (LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
         {
-            return (Outcome.Skipped, "another run has started at this time or later");
+            return (Outcome.Skipped, "another run started at or after this time");
         }
 
         if (wasBusy && (isLate || schedule.Overlap == CronOverlap.Skip))
@@ -277,7 +277,7 @@ public abstract class CronPlanner
             return (Outcome.Missed, "no running host had the code to run it");
         }
 
-        return isLate ? (Outcome.Missed, "the cluster had no leader at this time, or the clock of the leader has jumped") : default;
+        return isLate ? (Outcome.Missed, "the cluster had no leader at the time, or the leader's clock jumped") : default;
     }
 
     private bool IsPlanned(ulong run) => Status.History.Any(e => e.Outcome <= Outcome.Failed && e.Run == run);
@@ -287,7 +287,7 @@ public abstract class CronPlanner
         if (!IsParallel && history.Running is { } replaced)
         {
             replaced.Outcome = Outcome.Failed;
-            replaced.Reason = "a later run has stopped it";
+            replaced.Reason = "stopped by a later run";
         }
 
         Starting = history.Add(planned, Outcome.Running);
@@ -298,8 +298,8 @@ public abstract class CronPlanner
     {
         if (schedule.GetNext(_now) is { } coming && history.FindHandledUntil(coming) is { } until && until > _now + MaxClockSkew)
         {
-            return $"the planned times until {ScheduleRecords.Format(until.ToTimestamp())} have already run, and do not run again. "
-                + "The clock of the leader is behind, or a clock was ahead before";
+            return $"the occurrences up to {ScheduleRecords.Format(until.ToTimestamp())} have already run and will not run again. "
+                + "The leader's clock is behind, or a clock was previously ahead";
         }
 
         return !IsPaused && history.FindProblem() is { } entry ? ScheduleRecords.Describe(entry) : null;

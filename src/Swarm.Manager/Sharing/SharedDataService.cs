@@ -54,7 +54,7 @@ internal sealed class SharedDataService(StoreWriter writer, Func<CancellationTok
     private SharedDataCopy ReadWithoutQuorum(ReadSharedDataRequest request) =>
         request.KnownVersion.Length == 0 && Select(writer.Committed, request) is { Items.Count: > 0 } earlier
             ? earlier
-            : throw new SwarmException(SwarmErrorCode.Unavailable, "the manager reaches no quorum. Start the other managers");
+            : throw new SwarmException(SwarmErrorCode.Unavailable, "the manager cannot reach a quorum. Start the other managers");
 
     private async Task<SharedDataCopy> WaitForChangeAsync(ReadSharedDataRequest request, CancellationToken cancellationToken)
     {
@@ -77,6 +77,6 @@ internal sealed class SharedDataService(StoreWriter writer, Func<CancellationTok
             return new SharedDataCopy { Version = request.KnownVersion };
         }
 
-        throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is stopping. Call another manager");
+        throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is stopping. Try another manager");
     }
 }

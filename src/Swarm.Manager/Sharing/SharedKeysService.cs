@@ -21,7 +21,7 @@ internal sealed class SharedKeysService(StoreWriter writer) : SharedKeys.SharedK
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the Data Protection key has {request.Data.Length} bytes. Store a key of 1 to {MaxKeyBytes} bytes"
+                $"the Data Protection key is {request.Data.Length} bytes. A key must be between 1 and {MaxKeyBytes} bytes"
             );
         }
 

@@ -80,7 +80,7 @@ internal static class Receipts
         ulong applied = GetNumber(receipt);
         if (key.Number < applied)
         {
-            throw new SwarmException(SwarmErrorCode.Aborted, "the call arrived after a later call of the same client, and was ignored");
+            throw new SwarmException(SwarmErrorCode.Aborted, "the call was ignored because it arrived after a later call from the same client");
         }
 
         return key.Number == applied ? ManagedKinds.ReadPayload<T>(receipt) : null;
@@ -107,7 +107,7 @@ internal static class Receipts
             tx.Update(stored.WithAnnotations(new Annotations { Name = $"{Kind}.{stored.Id}" }).WithPayload(Payloads.Pack(new Empty())));
         }
 
-        ManagedKinds.EnsureExists(tx, Kind, "The results of the last writes, for retries. The managers write these resources.");
+        ManagedKinds.EnsureExists(tx, Kind, "The results of recent writes, kept for retries. Maintained by the managers.");
         tx.Create(
             new Resource
             {
@@ -141,7 +141,7 @@ internal static class Receipts
         {
             const string Message =
                 "the call was interrupted, and too many other clients have written since to tell whether it was applied. "
-                + "Check before you try again";
+                    + "Check the state before retrying";
             throw new SwarmException(SwarmErrorCode.OutcomeUnknown, Message) { Reason = RetryProtocol.SessionExpiredReason };
         }
     }

@@ -121,7 +121,7 @@ internal static class RevisionHistory
             return; // Written by another program. History must not block the service update.
         }
 
-        ManagedKinds.EnsureExists(tx, ServiceRevisions.Kind, "Earlier specs of services. The managers write these resources.");
+        ManagedKinds.EnsureExists(tx, ServiceRevisions.Kind, "Previous service specs. Maintained by the managers.");
 
         tx.Create(
             new Resource

@@ -98,7 +98,7 @@ internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : ICont
     // rollback, which is the more urgent problem.
     private static void Pause(IStoreTransaction tx, Service service, string reason)
     {
-        string message = $"update paused, because the service cannot use a new version: {reason}";
+        string message = $"update paused because the service cannot use a new version: {reason}";
         bool isPaused =
             service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
         if (isPaused || UpdateRules.IsActive(service))

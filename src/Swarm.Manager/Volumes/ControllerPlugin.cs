@@ -47,7 +47,7 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         Csi.CreateVolumeResponse response = await _controller.CreateVolumeAsync(request, cancellationToken: cancellationToken);
         if (response.Volume is not { VolumeId.Length: > 0 } created)
         {
-            throw new SwarmException(SwarmErrorCode.Internal, "the plugin returned no id for the volume");
+            throw new SwarmException(SwarmErrorCode.Internal, "the plugin did not return a volume ID");
         }
 
         var info = new VolumeInfo
@@ -83,7 +83,7 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the node does not report this volume plugin. Check that it runs there."
+                "the node does not report this volume plugin. Check that it is running there."
             );
         }
 

@@ -123,7 +123,7 @@ internal sealed partial class VolumeManager : IStartable
         EventId = 290,
         EventName = "VolumeCallFailed",
         Level = LogLevel.Warning,
-        Message = "{Action} of volume {Volume} failed (node {NodeId}): {Reason}"
+        Message = "Failed to {Action} volume {Volume} (node {NodeId}): {Reason}"
     )]
     private static partial void LogFailed(ILogger logger, VolumeActionKind action, string volume, string nodeId, string reason);
 }

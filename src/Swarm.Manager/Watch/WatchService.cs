@@ -69,8 +69,8 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"this manager already serves the maximum of {_options.MaxWatches.ToString(CultureInfo.InvariantCulture)} watches. "
-                        + "End a watch, or use another manager"
+                    $"this manager has reached its limit of {_options.MaxWatches.ToString(CultureInfo.InvariantCulture)} watches. "
+                        + "Close a watch or use another manager"
                 );
             }
 
@@ -148,7 +148,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
                 if (item.IsReset)
                 {
                     throw CreateAbortedError(
-                        "this watch has lost changes, because the watcher was too slow or a snapshot replaced the log"
+                        "this watch missed changes because the watcher was too slow or a snapshot replaced the log"
                     );
                 }
 
@@ -231,7 +231,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     }
 
     private static SwarmException CreateStoppingError() =>
-        new(SwarmErrorCode.Unavailable, "this manager is stopping, or its Raft node has stopped. Start the watch again on another manager");
+        new(SwarmErrorCode.Unavailable, "this manager is stopping, or its Raft node has stopped. Restart the watch on another manager");
 
     private static SwarmException CreateAbortedError(string what) =>
         new(SwarmErrorCode.Aborted, what + ". Read the objects again, then start a new watch without resume_from");

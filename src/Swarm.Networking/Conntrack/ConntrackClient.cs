@@ -41,7 +41,7 @@ public sealed class ConntrackClient : IDisposable
         {
             _request.Clear();
             _request.Begin(ConntrackWire.Get, NetlinkFlags.Dump).Header(ConntrackWire.HeaderFor(null)).End();
-            _socket.Read(_request, "list the tracked connections", (onlyOpen, onConnection), static (in message, state) =>
+            _socket.Read(_request, "list tracked connections", (onlyOpen, onConnection), static (in message, state) =>
             {
                 if ((!state.onlyOpen || ConntrackWire.IsOpen(message)) && ConntrackWire.Read(message) is { } connection)
                 {
@@ -88,7 +88,7 @@ public sealed class ConntrackClient : IDisposable
             _request.Begin(ConntrackWire.Get, NetlinkFlags.Dump).Header(ConntrackWire.HeaderFor(server));
             ConntrackWire.PutFilter(_request, desired);
             _request.End();
-            _socket.Read(_request, "list the tracked connections", (desired, deletions), static (in message, state) =>
+            _socket.Read(_request, "list tracked connections", (desired, deletions), static (in message, state) =>
             {
                 if (ConntrackWire.IsToServer(message, state.desired))
                 {

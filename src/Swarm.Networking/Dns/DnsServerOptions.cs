@@ -73,8 +73,8 @@ public sealed class DnsServerOptions
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     internal void Validate()
     {
-        Check(Random is not null, nameof(Random), "must be given");
-        Check(Time is not null, nameof(Time), "must be given");
+        Check(Random is not null, nameof(Random), "must be set");
+        Check(Time is not null, nameof(Time), "must be set");
         Check(Upstreams is not null && Upstreams.All(static u => u is { Port: > 0 }), nameof(Upstreams), "must be addresses with ports");
         Check(UpstreamTimeout.TotalMilliseconds is >= 10 and <= 60_000, nameof(UpstreamTimeout), "must be from 10 ms to 60 s");
         Check(UpstreamAttempts is >= 1 and <= 10, nameof(UpstreamAttempts), "must be from 1 to 10");

@@ -84,7 +84,7 @@ public ref struct DnsWriter
         ThrowIfNotEmpty();
         if (question.Bytes.IsEmpty)
         {
-            throw new ArgumentException("The question is empty, because its message contains none.", nameof(question));
+            throw new ArgumentException("The question is empty because the source message has no question section.", nameof(question));
         }
 
         if (!question.Bytes.TryCopyTo(_message[Length.._end]))
@@ -189,7 +189,7 @@ public ref struct DnsWriter
     {
         if (Length > DnsMessage.HeaderBytes)
         {
-            throw new InvalidOperationException("The message already contains something. Add one question before everything else.");
+            throw new InvalidOperationException("The message is not empty. Add a single question before any records.");
         }
     }
 

@@ -67,7 +67,7 @@ public sealed class DnsZone
         if (response.Length < MinResponseBytes)
         {
             throw new ArgumentException(
-                $"The buffer for the response is too small. It needs at least {MinResponseBytes} bytes.",
+                $"The response buffer is too small. It needs at least {MinResponseBytes} bytes.",
                 nameof(response)
             );
         }

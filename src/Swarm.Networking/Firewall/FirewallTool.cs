@@ -41,7 +41,7 @@ internal static class FirewallTool
         catch (Win32Exception e)
         {
             throw new FirewallException(
-                $"{program} could not start ({e.Message}): install it, on Debian with \"apt-get install {PackageOf(program)}\"",
+                $"failed to start {program} ({e.Message}): install it (on Debian: \"apt-get install {PackageOf(program)}\")",
                 e
             )
             {

@@ -62,5 +62,5 @@ public sealed record NftTable(NftFamily Family, string Name, IReadOnlyList<NftCh
     private static string CheckName(string name) =>
         name.Length is > 0 and < 128 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
             ? name
-            : throw new ArgumentException($"'{name}' is not a valid name for nftables: use letters, digits, - and _", nameof(name));
+            : throw new ArgumentException($"'{name}' is not a valid nftables name: use letters, digits, - and _", nameof(name));
 }

@@ -31,7 +31,7 @@ internal sealed class RuleGeneration : IDisposable
         uint?[] number = [null];
         try
         {
-            _socket.Read(_request, "read the generation number of nftables", number, static (in message, number) =>
+            _socket.Read(_request, "read the nftables generation number", number, static (in message, number) =>
             {
                 if (message.Type == NewGeneration)
                 {

@@ -13,7 +13,7 @@ internal sealed class IpsecBatch
     private const int ProtocolNotSupported = 93;
 
     private const string NoEsp =
-        "this kernel does not support ESP, which encrypted networks need. Load its modules with 'modprobe -a esp4 esp6'";
+        "this kernel does not support ESP, which encrypted networks require. Load its modules with 'modprobe -a esp4 esp6'";
 
     private readonly List<(Message Type, string Operation, FormattableString Target)> _changes = [];
 

@@ -70,7 +70,7 @@ internal sealed class EspKey : IEquatable<EspKey>
     {
         _bytes = aes.Length is 16 or 24 or 32
             ? new byte[aes.Length + SaltBytes]
-            : throw new ArgumentException($"an AES key must have 16, 24 or 32 bytes, but this key has {aes.Length}", nameof(aes));
+            : throw new ArgumentException($"an AES key must be 16, 24 or 32 bytes long, not {aes.Length}", nameof(aes));
         aes.CopyTo(_bytes);
         BinaryPrimitives.WriteUInt32BigEndian(_bytes.AsSpan(aes.Length), salt);
     }

@@ -28,7 +28,7 @@ public sealed class IpvsClient : IDisposable
         try
         {
             _family = GenericNetlink.Find(_socket, IpvsWire.Family)
-                ?? throw new NetlinkException(Linux.ENOENT, "use IPVS", "", "this kernel does not support IPVS, and has no module ip_vs");
+                ?? throw new NetlinkException(Linux.ENOENT, "use IPVS", "", "this kernel does not support IPVS and has no ip_vs module");
             _namespace = NetworkNamespace.OpenCurrent();
             _single = new IpvsBatch(_family);
         }
@@ -128,7 +128,7 @@ public sealed class IpvsClient : IDisposable
 
     /// <summary>Resets all service and destination counters.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public void ResetStatistics() => Execute(IpvsWire.Command.Zero, "reset the statistics of IPVS");
+    public void ResetStatistics() => Execute(IpvsWire.Command.Zero, "reset the IPVS statistics");
 
     /// <summary>Gets all services in the network namespace, including those created by other processes.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
@@ -184,7 +184,7 @@ public sealed class IpvsClient : IDisposable
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IpvsInfo GetInfo()
     {
-        uint[] values = Get(IpvsWire.Command.GetInfo, "read the version of IPVS", (ushort)IpvsWire.Info.ConnectionTableSize);
+        uint[] values = Get(IpvsWire.Command.GetInfo, "read the IPVS version", (ushort)IpvsWire.Info.ConnectionTableSize);
         uint version = values[(int)IpvsWire.Info.Version];
         return new IpvsInfo(
             new Version((int)(version >> 16), (int)(version >> 8 & 0xff), (int)(version & 0xff)),
@@ -197,7 +197,7 @@ public sealed class IpvsClient : IDisposable
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IpvsTimeouts GetTimeouts()
     {
-        uint[] values = Get(IpvsWire.Command.GetConfig, "read the timeouts of IPVS", (ushort)IpvsWire.Top.TimeoutUdp);
+        uint[] values = Get(IpvsWire.Command.GetConfig, "read the IPVS timeouts", (ushort)IpvsWire.Top.TimeoutUdp);
         return new IpvsTimeouts(
             TimeSpan.FromSeconds(values[(int)IpvsWire.Top.TimeoutTcp]),
             TimeSpan.FromSeconds(values[(int)IpvsWire.Top.TimeoutTcpFin]),
@@ -217,7 +217,7 @@ public sealed class IpvsClient : IDisposable
                 .Put((ushort)IpvsWire.Top.TimeoutTcpFin, (uint)timeouts.TcpFin.TotalSeconds)
                 .Put((ushort)IpvsWire.Top.TimeoutUdp, (uint)timeouts.Udp.TotalSeconds)
                 .End();
-            _socket.Execute(_request, "set the timeouts of IPVS");
+            _socket.Execute(_request, "set the IPVS timeouts");
         }
     }
 

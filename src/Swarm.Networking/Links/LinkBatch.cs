@@ -86,12 +86,12 @@ internal sealed class LinkBatch
     public LinkBatch RemoveRoute(Route route) => PutRoute(Message.DeleteRoute, NetlinkFlags.None, "remove the route", route);
 
     /// <summary>Adds or replaces a permanent neighbor entry.</summary>
-    public LinkBatch SetNeighbour(Neighbour neighbour) => PutNeighbour(Message.NewNeighbour, Put, "set the neighbour", neighbour);
+    public LinkBatch SetNeighbour(Neighbour neighbour) => PutNeighbour(Message.NewNeighbour, Put, "set the neighbor", neighbour);
 
     /// <summary>Removes a neighbor entry.</summary>
     /// <param name="neighbour">The entry. If it does not exist, the change fails (errno 2).</param>
     public LinkBatch RemoveNeighbour(Neighbour neighbour) =>
-        PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbour", neighbour);
+        PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbor", neighbour);
 
     /// <summary>Adds or replaces a VXLAN forwarding entry, which maps a MAC address to a remote host.</summary>
     public LinkBatch SetFdbEntry(FdbEntry entry) => PutFdbEntry(Message.NewNeighbour, Put, "set the forwarding entry", entry);

@@ -89,7 +89,7 @@ public sealed class LinkClient : IDisposable
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal IReadOnlyList<Neighbour> GetNeighbours() =>
         List<Neighbour, LinkWire.NeighbourHeader>(
-            "list the neighbours",
+            "list the neighbors",
             LinkWire.Message.GetNeighbour,
             default,
             static (in message, list) => Add(list, LinkWire.ReadNeighbour(message))

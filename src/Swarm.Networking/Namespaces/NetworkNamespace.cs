@@ -202,7 +202,7 @@ public sealed class NetworkNamespace : IDisposable
         name is { Length: > 0 and < 256 } and not ("." or "..") && !name.Contains('/')
             ? Path.Combine(Folder, name)
             : throw new ArgumentException(
-                $"'{name}' is not a valid name for a network namespace: use a file name without slashes, up to 255 characters",
+                $"'{name}' is not a valid network namespace name: use a file name without slashes, up to 255 characters",
                 nameof(name)
             );
 
@@ -214,7 +214,7 @@ public sealed class NetworkNamespace : IDisposable
         using SafeFileHandle folder = LibC.TryOpen(Folder, Linux.O_RDONLY);
         if (folder.IsInvalid || LibC.flock(folder, Linux.LOCK_EX) < 0)
         {
-            throw Failed("open the folder of network namespaces", Folder);
+            throw Failed("open the network namespace directory", Folder);
         }
 
         if (LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) >= 0)
@@ -229,7 +229,7 @@ public sealed class NetworkNamespace : IDisposable
             || LibC.mount("", Folder, "none", Linux.MS_SHARED | Linux.MS_REC, 0) < 0
         )
         {
-            throw Failed("share the folder of network namespaces", Folder);
+            throw Failed("share the network namespace directory", Folder);
         }
     }
 

@@ -45,7 +45,7 @@ internal sealed class NetlinkBatch
     {
         if (_isOpen)
         {
-            throw new InvalidOperationException("The previous message is not complete. Call End first.");
+            throw new InvalidOperationException("The previous message is incomplete. Call End first.");
         }
 
         _isOpen = true;
@@ -130,7 +130,7 @@ internal sealed class NetlinkBatch
     {
         if (_isOpen)
         {
-            throw new InvalidOperationException("The last message is not complete. Call End first.");
+            throw new InvalidOperationException("The last message is incomplete. Call End first.");
         }
     }
 

@@ -192,13 +192,13 @@ internal sealed class NetlinkSocket : IDisposable
             nint length = LibC.recv(_socket, ref _received[0], _received.Length, LibC.MSG_TRUNC);
             if (length < 0)
             {
-                ThrowUnlessInterrupted("read the response of the kernel");
+                ThrowUnlessInterrupted("read the kernel's response");
                 continue;
             }
 
             if (length > _received.Length)
             {
-                throw new NetlinkException(Linux.EMSGSIZE, "read the response of the kernel");
+                throw new NetlinkException(Linux.EMSGSIZE, "read the kernel's response");
             }
 
             var messages = new NetlinkMessages(_received.AsSpan(0, (int)length));

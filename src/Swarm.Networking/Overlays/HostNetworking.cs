@@ -55,11 +55,11 @@ public sealed class HostNetworking : IAsyncDisposable
         Balancer = _options.Balancer
             ?? Capabilities.Balancer
             ?? throw new NotSupportedException(
-                "No balancer is available: install nftables or iptables, on Debian with \"apt-get install nftables iptables\"."
+                "No load balancer is available: install nftables or iptables (on Debian: \"apt-get install nftables iptables\")."
             );
         if (!Capabilities.Has(Balancer))
         {
-            throw new NotSupportedException($"This machine does not support the balancer {Balancer}. It supports: {Capabilities}.");
+            throw new NotSupportedException($"This machine does not support the {Balancer} load balancer. It supports: {Capabilities}.");
         }
 
         bool hasIpvs = Balancer == BalancerKind.Ipvs;

@@ -48,7 +48,7 @@ public sealed class HostNetworkingOptions
             "must be from 100 ms to 1 day"
         );
         Check(IdleTimeout.TotalMinutes >= 1 && IdleTimeout.TotalDays <= 20, nameof(IdleTimeout), "must be from 1 min to 20 days");
-        Check(Time is not null, nameof(Time), "must be given");
+        Check(Time is not null, nameof(Time), "must be set");
         Dns?.Validate();
     }
 

@@ -40,7 +40,7 @@ internal static class HostNetworksCheck
 
         foreach (string duplicate in FindDuplicates(desired.Networks, static n => $"{n.Id}"))
         {
-            yield return $"Two networks have the number {duplicate}. Each network needs its own.";
+            yield return $"Two networks have the number {duplicate}. Network numbers must be unique.";
         }
 
         if (desired.Keys.Count == 0 && desired.Networks.FirstOrDefault(static n => n.IsEncrypted) is { } encrypted)
@@ -50,7 +50,7 @@ internal static class HostNetworksCheck
 
         if (desired.Keys.Any(static k => k.Value.Length is not (16 or 24 or 32)))
         {
-            yield return "Keys: each key must have 16, 24 or 32 random bytes.";
+            yield return "Keys: each key must be 16, 24 or 32 random bytes.";
         }
 
         foreach (string duplicate in FindDuplicates(desired.Keys, static k => $"{k.Tag}"))
@@ -63,7 +63,7 @@ internal static class HostNetworksCheck
             .Where(p => p.Host.AddressFamily != desired.Address.AddressFamily);
         foreach (OverlayPeer peer in peersOfOtherFamily)
         {
-            yield return $"A peer has the address {peer.Host}, but this host has {desired.Address}: use addresses of the same family for all hosts.";
+            yield return $"A peer has the address {peer.Host}, but this host has {desired.Address}: use the same address family on all hosts.";
         }
 
         (string Network, OverlayEndpoint Task)[] tasks = [.. desired.Networks.SelectMany(static n => n.Endpoints.Select(e => (n.Name, e)))];
@@ -93,7 +93,7 @@ internal static class HostNetworksCheck
         PublishedPort[] ports = [.. desired.Networks.SelectMany(static n => n.Ports)];
         foreach (string port in FindDuplicates(ports, static p => $"{p.Port}/{p.Protocol.ToString().ToLowerInvariant()}"))
         {
-            yield return $"Port {port} is published twice. Publish another port.";
+            yield return $"Port {port} is published twice. Publish a different port.";
         }
 
         foreach (string problem in desired.Networks.SelectMany(n => Find(n, desired.Address)))
@@ -139,7 +139,7 @@ internal static class HostNetworksCheck
             || network.Subnets.Any(s => !network.BalancerAddresses.Any(s.Contains))
         )
         {
-            yield return $"{at} the balancer of this host needs one address in each of the ranges {string.Join(", ", network.Subnets)}.";
+            yield return $"{at} this host's load balancer needs one address in each of the ranges {string.Join(", ", network.Subnets)}.";
         }
 
         var all = new List<(string Whose, IPAddress Address)>();
@@ -184,7 +184,7 @@ internal static class HostNetworksCheck
         IEnumerable<string> duplicateMarks = FindDuplicates(marked, static a => $"mark {OverlayPlan.MarkOf(a):x} ({a.AddressFamily})");
         foreach (string shared in duplicateLinks.Concat(duplicateMarks))
         {
-            yield return $"{at} two addresses lead to the same {shared}: use IPv6 addresses that differ in their last 32 bits.";
+            yield return $"{at} two addresses map to the same {shared}: use IPv6 addresses that differ in their last 32 bits.";
         }
 
         foreach (string name in FindDuplicates(network.Services, static s => s.Name))
@@ -212,7 +212,7 @@ internal static class HostNetworksCheck
         {
             if (network.Services.All(s => s.Name != port.Service))
             {
-                yield return $"{at} port {port.Port} leads to the service {port.Service}, which does not exist in this network.";
+                yield return $"{at} port {port.Port} targets service {port.Service}, which does not exist in this network.";
             }
 
             if (port.Port == 0 || port.TargetPort == 0 || port.Protocol is not (IpvsProtocol.Tcp or IpvsProtocol.Udp or IpvsProtocol.Sctp))
@@ -222,7 +222,7 @@ internal static class HostNetworksCheck
 
             if (port.HostAddress is { } address && (address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any)))
             {
-                yield return $"{at} port {port.Port} is published on {address}. For all addresses of the host, set HostAddress to null.";
+                yield return $"{at} port {port.Port} is published on {address}. To publish it on all host addresses, set HostAddress to null.";
             }
         }
     }

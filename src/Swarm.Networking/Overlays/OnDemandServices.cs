@@ -146,7 +146,7 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
         catch (IOException e)
         {
             return new IOException(
-                "This host cannot notice waiting clients, so services do not scale to 0. Load the kernel modules nfnetlink_log and "
+                "This host cannot detect waiting clients, so services will not scale to zero. Load the kernel modules nfnetlink_log and "
                     + $"{(backend is null ? "nft_log, nft_limit" : "xt_NFLOG, xt_limit")}: {e.Message}",
                 e
             );

@@ -139,7 +139,7 @@ internal sealed record NeighbourEntry(string Link, IPAddress Address, PhysicalAd
 
     public override object? Parent => (nameof(LinkEntry), Link);
 
-    public override string ToString() => $"neighbour {Address} at {LinkAddress} on {Link}";
+    public override string ToString() => $"neighbor {Address} at {LinkAddress} on {Link}";
 }
 
 /// <summary>Maps a MAC address on the far side of a tunnel to its host.</summary>

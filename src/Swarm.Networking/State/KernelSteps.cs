@@ -220,7 +220,8 @@ internal sealed class KernelSteps(
                     e.Errno,
                     "add the link",
                     ((VethLink)link.Definition!).PeerName,
-                    $"{(link.PeerNamespace.Length > 0 ? link.PeerNamespace : "the host")} already has a link with this name, which another program created"
+                    $"{(link.PeerNamespace.Length > 0 ? link.PeerNamespace : "the host")} already has a link with this name, created by "
+                        + "another program"
                 )
             );
         }

@@ -40,7 +40,7 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         if (found.IsSame(Host))
         {
             found.Dispose();
-            throw new IOException($"{name} is the network namespace of the host. Use a separate network namespace for the task.");
+            throw new IOException($"{name} is the host's network namespace. Use a separate network namespace for the task.");
         }
 
         return found;

@@ -62,7 +62,7 @@ internal static class ObsoleteRules
             using var socket = new NetlinkSocket(NetlinkProtocol.Netfilter);
             var request = new NetlinkBatch();
             request.Begin(GetTable, NetlinkFlags.Dump).Header(0).End();
-            socket.Read(request, "list the tables of nftables", names, static (in message, names) =>
+            socket.Read(request, "list the nftables tables", names, static (in message, names) =>
             {
                 if (message.Type == NewTable)
                 {

@@ -27,7 +27,8 @@ public static class HostReadiness
         {
             if (time.GetElapsedTime(started) > timeout)
             {
-                throw new SwarmException(SwarmErrorCode.Unavailable, "the node is not ready after its StartTimeout. Read its log");
+                throw new SwarmException(SwarmErrorCode.Unavailable,
+                    "the node did not become ready within SwarmNodeOptions.StartTimeout. See the log for details");
             }
 
             await Task.Delay(CheckInterval, time, cancellationToken);

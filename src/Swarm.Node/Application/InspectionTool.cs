@@ -33,7 +33,7 @@ internal sealed record InspectionTool(string Name)
         new(
             SwarmErrorCode.FailedPrecondition,
             Error
-                ?? $"the tool {Name} only inspects this application, so no node runs. Skip this call for the tool: "
+                ?? $"the tool {Name} only inspects this application, so the node is not running. Skip this call under the tool: "
                     + $"if (Assembly.GetEntryAssembly()?.GetName().Name != \"{Name}\")"
         );
 }

@@ -12,22 +12,22 @@ internal static partial class BroadcastLog
     [LoggerMessage(
         EventId = 57,
         Level = LogLevel.Warning,
-        Message = "subscribers may have missed messages of the broadcast, because {Reason}"
+        Message = "subscribers may have missed broadcast messages because {Reason}"
     )]
     public static partial void MessagesMissed(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 58,
         Level = LogLevel.Error,
-        Message = "a subscriber of the topic '{Topic}' has failed. It gets the next message"
+        Message = "a subscriber to topic '{Topic}' threw an exception. Delivery continues with the next message"
     )]
     public static partial void SubscriberFailed(ILogger logger, string topic, Exception error);
 
     [LoggerMessage(
         EventId = 59,
         Level = LogLevel.Warning,
-        Message = "cannot read a message of the topic '{Topic}' as {Type}, so its subscriber is told of a gap. Use a new topic for a type that "
-            + "has changed: {Reason}"
+        Message = "failed to deserialize a message on topic '{Topic}' as {Type}, so the subscriber is notified of a gap. "
+            + "Use a new topic when the message type changes: {Reason}"
     )]
     public static partial void MessageUnreadable(ILogger logger, string topic, string type, string reason);
 }

@@ -17,7 +17,7 @@ namespace Swarm.Hosting;
 internal sealed class BroadcastRunner : HostFeature
 #pragma warning restore CA1001
 {
-    public const string NeedsNode = "The broadcast and its backplanes need a node. Call AddSwarmNode, too.";
+    public const string NeedsNode = "Broadcast and its backplanes require a node. Call AddSwarmNode as well.";
 
     // Gives other hosts time to discover a new manager before it publishes through its local relay.
     private static readonly TimeSpan OwnRelayDelay = TimeSpan.FromSeconds(5);
@@ -85,7 +85,7 @@ internal sealed class BroadcastRunner : HostFeature
 
             if (Subscriptions.BlockedTopic is { } topic)
             {
-                yield return $"a subscriber of the topic '{topic}' has not returned for 30 seconds. Move long work out of it";
+                yield return $"a subscriber to topic '{topic}' has not returned for 30 seconds. Move long-running work out of the callback";
             }
         }
     }
@@ -104,7 +104,7 @@ internal sealed class BroadcastRunner : HostFeature
     {
         if (_isEnding)
         {
-            throw new InvalidOperationException($"The host has stopped, so it cannot publish on the topic '{message.Topic}'.");
+            throw new InvalidOperationException($"Cannot publish to topic '{message.Topic}' because the host has stopped.");
         }
 
         Outbox.Add(message);
@@ -161,7 +161,7 @@ internal sealed class BroadcastRunner : HostFeature
 
         if (hasGap)
         {
-            Subscriptions.ReportGap("this host was cut off, or is too slow");
+            Subscriptions.ReportGap("this host was disconnected or is too slow");
         }
 
         foreach (BroadcastBatch batch in response.Batches)
@@ -212,7 +212,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     private static string DescribeUnreachable(List<RelayLink> links)
     {
-        IEnumerable<string> managers = links.Select(static link => link.IsOwn ? "its own manager" : $"manager {link.Address}");
+        IEnumerable<string> managers = links.Select(static link => link.IsOwn ? "its local manager" : $"manager {link.Address}");
         return $"this host cannot reach {string.Join(" or ", managers)} ({links[^1].Problem})";
     }
 
@@ -312,8 +312,8 @@ internal sealed class BroadcastRunner : HostFeature
     {
         if (Now - _lastConnected >= MaxTimeWithoutRelay)
         {
-            string reason = _links.Count > 0 ? DescribeUnreachable(_links) : "this host knows no manager";
-            return $"the broadcast reaches no other host: {reason}";
+            string reason = _links.Count > 0 ? DescribeUnreachable(_links) : "this host has no known managers";
+            return $"broadcasts are not reaching any other host: {reason}";
         }
 
         List<RelayLink> down = _links.FindAll(static link => link is { OpenSince: null, IsOwn: false, IsUnsupported: false });

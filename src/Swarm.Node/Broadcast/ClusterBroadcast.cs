@@ -41,7 +41,8 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
         ArgumentNullException.ThrowIfNull(name);
         if (!ForeignText.IsPrintable(name, MaxTopicLength))
         {
-            throw new ArgumentException($"Use a name of 1 to {MaxTopicLength} characters, without control characters.", nameof(name));
+            throw new ArgumentException(
+                $"The name must be 1 to {MaxTopicLength} characters long and must not contain control characters.", nameof(name));
         }
     }
 
@@ -63,7 +64,8 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
             if (data.Length > BroadcastLimits.MaxMessageBytes)
             {
                 throw new ArgumentException(
-                    $"The message for the topic '{name}' has {data.Length} bytes, and the limit is 1 MiB. Send an id, and let the receivers load the data.",
+                    $"The message for topic '{name}' is {data.Length} bytes, which exceeds the 1 MiB limit. "
+                        + "Send an ID instead, and let subscribers load the data.",
                     nameof(message)
                 );
             }

@@ -117,7 +117,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             if (batch.First > sender.Next)
             {
                 sender.Next = batch.First;
-                reportGap("a host has published them while it was cut off, or faster than it could send them");
+                reportGap("a host published them while it was disconnected, or faster than it could send them");
             }
 
             for (; sender.Next < end; sender.Next++)
@@ -176,14 +176,16 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         if (now - _onlyNewRelaysSince >= MaxDoubt)
         {
             _onlyNewRelaysSince = null;
-            reason = "all managers that this host had reached have ended";
+            reason = "all managers that this host was connected to have stopped";
         }
 
         List<Sender> overdue = _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxDoubt || now - sender.BehindSince >= MaxTimeBehind);
         foreach (Sender sender in overdue)
         {
             bool isGone = sender.IsLost || IsOutOfReach(sender);
-            reason = isGone ? "a host has died, or is cut off" : $"no working network path leads from {sender.Hostname} to this host";
+            reason = isGone
+                ? "a host has crashed or is unreachable"
+                : $"there is no working network path from {sender.Hostname} to this host";
             _missed.Remove(sender);
             if (!isGone && sender.Epoch != BroadcastLimits.LastEpoch)
             {

@@ -109,7 +109,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         catch (Exception e) when (IsCallError(e))
         {
             SwarmException error = ManagerCalls.ToError(e);
-            Problem = call.End.IsCancellationRequested ? "the manager does not respond" : error.Message;
+            Problem = call.End.IsCancellationRequested ? "the manager is not responding" : error.Message;
             IsUnsupported = error.Code == SwarmErrorCode.Unimplemented;
             if (error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)
             {

@@ -128,7 +128,7 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
 
                 if (_bytes > BroadcastLimits.BufferBytes)
                 {
-                    owner.LogGap($"a subscriber of the topic '{topic}' is too slow");
+                    owner.LogGap($"a subscriber to topic '{topic}' is too slow");
                     _queue.Clear();
                     _queue.Enqueue(null);
                     _bytes = GetSize(null);

@@ -79,7 +79,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
         }
         catch (Exception e) when (e is SwarmException or ObjectDisposedException)
         {
-            return $"the list of nodes cannot be read: {e.Message}";
+            return $"failed to list nodes: {e.Message}";
         }
     }
 }

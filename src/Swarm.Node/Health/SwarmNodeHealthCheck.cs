@@ -83,7 +83,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             }
             else
             {
-                yield return $"the node cannot work in its cluster ({status.State}): {status.StateReason}";
+                yield return $"the node cannot participate in its cluster ({status.State}): {status.StateReason}";
             }
 
             yield break;
@@ -101,12 +101,12 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status.ManagerProblem.Length > 0)
         {
-            yield return status.HasManager ? status.ManagerProblem : $"the manager part is not running: {status.ManagerProblem}";
+            yield return status.HasManager ? status.ManagerProblem : $"the manager component is not running: {status.ManagerProblem}";
         }
 
         if (status is { HasManager: true, HasLeader: false })
         {
-            yield return "this manager can reach no leader";
+            yield return "this manager cannot reach a leader";
         }
 
         if (status.SessionManager.Length == 0)
@@ -147,31 +147,32 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         if (status.IsInstallingSnapshot)
         {
-            yield return "this manager is lagging behind and is installing a snapshot. Do not stop a manager now";
+            yield return "this manager is lagging behind and is installing a snapshot. Do not stop any manager now";
         }
 
         // A rolling restart moves on once this node is healthy, so report degraded while stopping the next one could break quorum.
         if (status.SessionManager.Length > 0 && status.Managers.Count < status.ExpectedManagers)
         {
-            yield return $"the node knows only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";
+            yield return $"the node knows only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop any manager now";
         }
         else if (status.SessionManager.Length > 0 && status.MissingManagers.Count > 0)
         {
             yield return $"only {status.Managers.Count - status.MissingManagers.Count} of {status.Managers.Count} managers are reachable "
-                + $"(missing: {string.Join(", ", status.MissingManagers)}). Do not stop a manager now";
+                + $"(missing: {string.Join(", ", status.MissingManagers)}). Do not stop any manager now";
         }
         else if (status.SessionManager.Length > 0 && status.Managers.Count == 2)
         {
-            yield return "the cluster has two managers, so it has no leader if one of them stops. Add a third manager, or demote one";
+            yield return "the cluster has two managers, so it loses quorum if either one stops. Add a third manager, or demote one";
         }
         else if (status.ExpectedManagers > 1 && status.Managers.Any(m => m.Value == status.OwnAddress && m.Key != status.NodeId))
         {
-            yield return "this node has not yet replaced the manager that had its address. Do not stop a manager now";
+            yield return "this node has not yet replaced the manager that had its address. Do not stop any manager now";
         }
 
         if (status.VotesAgainstItsOptions)
         {
-            yield return $"this node is a manager, although Cluster.CanVote is false. Run 'swarmctl node demote {status.NodeId}' before you stop it";
+            yield return "this node is a manager even though Cluster.CanVote is false. "
+                + $"Run 'swarmctl node demote {status.NodeId}' before you stop it";
         }
 
         if (status.LoadProblem.Length > 0)

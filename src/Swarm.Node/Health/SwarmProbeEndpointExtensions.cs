@@ -35,7 +35,7 @@ public static class SwarmProbeEndpointExtensions
         if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(NodeProbes)) == false)
         {
             throw new InvalidOperationException(
-                "MapSwarmProbes needs a node. Call builder.Services.AddSwarmNode(…) before builder.Build()."
+                "MapSwarmProbes requires a node. Call builder.Services.AddSwarmNode(…) before builder.Build()."
             );
         }
 
@@ -58,7 +58,7 @@ public static class SwarmProbeEndpointExtensions
             IEnumerable<string> failed = report
                 .Entries.Where(static e => e.Value.Status == HealthStatus.Unhealthy)
                 .Select(static e => e.Key);
-            problem = string.Join("; ", failed.Select(static name => $"the health check '{name}' has failed"));
+            problem = string.Join("; ", failed.Select(static name => $"health check '{name}' failed"));
         }
 
         http.Response.StatusCode = problem.Length == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;

@@ -76,8 +76,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"cannot create the state directory {Path}: {e.Message.TrimEnd('.')}. "
-                    + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.",
+                $"cannot create the state directory {Path}: {e.Message.TrimEnd('.')}. Set a different --state-dir DIR (in C#: "
+                    + "SwarmNodeOptions.StateDirectory), or change the permissions.",
                 e
             );
         }
@@ -215,7 +215,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
             if (stop.IsCancellationRequested)
             {
-                throw new OperationCanceledException("The application was stopped while it waited for its state directory.", stop);
+                throw new OperationCanceledException("The application was stopped while waiting for its state directory.", stop);
             }
 
 #pragma warning disable RS0030 // Dependency injection creates its services synchronously.
@@ -260,8 +260,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"this user cannot write to the state directory {path}. "
-                    + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.",
+                $"the current user cannot write to the state directory {path}. Set a different --state-dir DIR (in C#: "
+                    + "SwarmNodeOptions.StateDirectory), or change the permissions.",
                 e
             );
         }
@@ -277,8 +277,9 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the state directory {path} is in use by another node of this process. In a test, for example with WebApplicationFactory, "
-                    + "call services.UseSwarmTestNode() of the package Swarm.Testing. Otherwise set another SwarmNodeOptions.StateDirectory.",
+                $"the state directory {path} is in use by another node in this process. "
+                    + "In a test, for example with WebApplicationFactory, call services.UseSwarmTestNode() from the Swarm.Testing package. "
+                    + "Otherwise, set a different SwarmNodeOptions.StateDirectory.",
                 e
             );
         }
@@ -288,7 +289,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"the state directory {path} is in use by another node. "
-                    + $"Stop that node{example}, or set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
+                    + $"Stop that node{example}, or set a different --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
                 e
             )
             {

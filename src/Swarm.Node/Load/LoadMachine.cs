@@ -32,12 +32,14 @@ internal sealed class LoadMachine
     {
         if (used.GcPauseTime >= pause * MaxGcShare)
         {
-            return $"the garbage collector paused this process for {Format(used.GcPauseTime)}. Allocate less, or give the host more memory or CPU";
+            return $"the garbage collector paused this process for {Format(used.GcPauseTime)}. "
+                + "Reduce allocations, or give the host more memory or CPU";
         }
 
         return used.ThrottledPeriods >= ThrottledPeriods
-            ? $"this process did not run for {Format(pause)}, because it reached its CPU limit. Raise the limit"
-            : $"this process did not run for {Format(pause)}. A debugger or a signal stopped it, or its machine was suspended or had no CPU for it";
+            ? $"this process was paused for {Format(pause)} because it reached its CPU limit. Raise the limit"
+            : $"this process was paused for {Format(pause)}. "
+                + "A debugger or signal stopped it, or the machine was suspended or starved of CPU";
     }
 
     public void Add(LoadSample sample)
@@ -61,7 +63,8 @@ internal sealed class LoadMachine
         {
             return (
                 Overload.Disk,
-                $"a write to the state directory has waited {Format(sample.WriteAge)} for the disk. Check the disk, and what else writes to it"
+                $"a write to the state directory has been waiting {Format(sample.WriteAge)} for the disk. "
+                    + "Check the disk and what else is writing to it"
             );
         }
 
@@ -70,7 +73,7 @@ internal sealed class LoadMachine
             return (Overload.None, "");
         }
 
-        string wait = $"work has waited {Format(sample.PoolDelay)} for the thread pool";
+        string wait = $"work has been waiting {Format(sample.PoolDelay)} for the thread pool";
         bool isThrottled = used.ThrottledPeriods >= ThrottledPeriods;
 
         // CPU time is only a fallback: it includes JIT compilation, and other processes may be competing for the CPU.
@@ -81,15 +84,15 @@ internal sealed class LoadMachine
         {
             return (
                 Overload.ThreadPool,
-                $"{wait}, because code of the application blocks its threads. "
-                    + "Use await instead of Result, Wait and Sleep, set UseDedicatedThreads for a job whose handler blocks, "
+                $"{wait} because application code is blocking its threads. "
+                    + "Use await instead of Result, Wait and Sleep, set UseDedicatedThreads for jobs whose handlers block, "
                     + "or raise the minimum with ThreadPool.SetMinThreads"
             );
         }
 
         return isThrottled
-            ? (Overload.Cpu, $"{wait}, because the process has reached its CPU limit. Raise the limit, or add hosts")
-            : (Overload.Cpu, $"{wait}, because its threads use the CPU. Run less work at the same time, or add CPUs or hosts");
+            ? (Overload.Cpu, $"{wait} because the process has reached its CPU limit. Raise the limit, or add hosts")
+            : (Overload.Cpu, $"{wait} because its threads are CPU-bound. Reduce concurrency, or add CPUs or hosts");
     }
 
     private static string Format(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:0.0} s");

@@ -37,7 +37,7 @@ public static class ConfigurationReader
     public static string ReadString(IConfigurationSection key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return key.GetChildren().Any() ? throw Invalid(key, "must have one value, and no keys below it") : key.Value ?? "";
+        return key.GetChildren().Any() ? throw Invalid(key, "must be a single value with no child keys") : key.Value ?? "";
     }
 
     /// <summary>Reads <c>true</c> or <c>false</c>.</summary>
@@ -48,11 +48,11 @@ public static class ConfigurationReader
     /// <summary>Reads an integer in the invariant culture.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
     public static int ReadInt32(IConfigurationSection key) =>
-        int.TryParse(ReadString(key), CultureInfo.InvariantCulture, out int value) ? value : throw Invalid(key, "must be a whole number");
+        int.TryParse(ReadString(key), CultureInfo.InvariantCulture, out int value) ? value : throw Invalid(key, "must be an integer");
 
     /// <inheritdoc cref="ReadInt32"/>
     public static long ReadInt64(IConfigurationSection key) =>
-        long.TryParse(ReadString(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be a whole number");
+        long.TryParse(ReadString(key), CultureInfo.InvariantCulture, out long value) ? value : throw Invalid(key, "must be an integer");
 
     /// <summary>Reads a duration such as <c>90s</c> or <c>00:01:30</c>.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the value is malformed.</exception>
@@ -99,7 +99,7 @@ public static class ConfigurationReader
             GoDuration.TryParse(text, out TimeSpan value)
             || (text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParse(text, CultureInfo.InvariantCulture, out value))
             ? value
-            : throw Invalid(key, "must be a time such as 90s or 00:01:30");
+            : throw Invalid(key, "must be a duration such as 90s or 00:01:30");
     }
 
     // Matches near misses, such as "Listen" or "ListenAddress" for "Addresses:Listen", and "RetryDelay" for "Retry:Delay".

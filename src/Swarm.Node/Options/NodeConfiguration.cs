@@ -88,7 +88,8 @@ internal static class NodeConfiguration
     {
         if (root.GetSection($"{section.Path}_Peers") is { Value.Length: > 0 } wrong && !section.GetSection("Peers").Exists())
         {
-            throw Invalid(wrong, $"is not read. Write {section.Path}__Peers, with two underscores, and correct the other variables too");
+            throw Invalid(wrong,
+                $"is not recognized. Use {section.Path}__Peers, with two underscores, and correct any other variables in the same way");
         }
     }
 
@@ -96,7 +97,7 @@ internal static class NodeConfiguration
     private static string[] ReadPeers(IConfigurationSection key) =>
         ReadList(key) is { Length: > 0 } peers
             ? peers
-            : throw Invalid(key, "is empty. List the hosts with commas between them, or remove the key for a cluster with one node");
+            : throw Invalid(key, "is empty. Provide a comma-separated list of hosts, or remove the key for a single-node cluster");
 
     private static void ReadLabels(SwarmNodeOptions options, IConfigurationSection labels)
     {

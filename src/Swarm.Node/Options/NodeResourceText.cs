@@ -18,13 +18,13 @@ internal static class NodeResourceText
     public static readonly SpecRule Format = new(
         "text-node-resource",
         SwarmErrorCode.InvalidArgument,
-        "'{0}' is not a resource of a node: use KIND=NAME or KIND=COUNT, such as gpu=GPU-1,gpu=GPU-2,license=3"
+        "'{0}' is not a valid node resource: use KIND=NAME or KIND=COUNT, such as gpu=GPU-1,gpu=GPU-2,license=3"
     );
 
     public static readonly SpecRule Mixed = new(
         "text-node-resource-mixed",
         SwarmErrorCode.InvalidArgument,
-        "the node has several values for {0}: use one number, or a different name for each resource"
+        "the node has multiple values for {0}: use a single count, or a different name for each resource"
     );
 
     /// <summary>Parses resource declarations.</summary>

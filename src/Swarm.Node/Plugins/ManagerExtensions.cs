@@ -69,7 +69,7 @@ internal static class ManagerExtensions
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"two controllers have the name '{name}'. Return another name from IController.Name."
+                    $"two controllers are named '{name}'. Return a unique name from IController.Name."
                 );
             }
         }
@@ -99,7 +99,7 @@ internal static class ManagerExtensions
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"two secret drivers have the name '{registration.Name}'. Use another name."
+                    $"two secret drivers are named '{registration.Name}'. Use a unique name."
                 );
             }
         }

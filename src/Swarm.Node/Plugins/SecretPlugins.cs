@@ -139,7 +139,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 
         throw new SwarmException(
             SwarmErrorCode.NotFound,
-            $"there is no secret driver '{name}' on the leader. Start the plugin on all managers, with the socket {folders[0]}/{file}.sock"
+            $"there is no secret driver '{name}' on the leader. Start the plugin on all managers, listening on {folders[0]}/{file}.sock"
         );
     }
 

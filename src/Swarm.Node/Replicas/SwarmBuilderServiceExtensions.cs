@@ -89,7 +89,7 @@ public static class SwarmBuilderServiceExtensions
         NuGetVersion? parsed = version is null ? ApplicationBuild.Version : ApplicationBuild.ParseVersion(version);
         if (parsed is null)
         {
-            throw new ArgumentException($"'{version}' is not a version. Use a form such as 1.4.0 or 2.0.0-beta.1.", nameof(version));
+            throw new ArgumentException($"'{version}' is not a valid version. Use a form such as 1.4.0 or 2.0.0-beta.1.", nameof(version));
         }
 
         var declaration = new ServiceDeclaration(spec, parsed);
@@ -157,7 +157,7 @@ public static class SwarmBuilderServiceExtensions
             s.ImplementationInstance is ServiceDeclaration service && service.Name == name
         )
             ?? throw new InvalidOperationException(
-                $"ScaleOn finds no service '{name}'. Call it after AddReplicated or DeclareService with this name."
+                $"ScaleOn cannot find service '{name}'. Call AddReplicated or DeclareService with that name first."
             );
         string metric = "";
         ServiceDeclaration changed = ((ServiceDeclaration)declared.ImplementationInstance!).With(spec =>
@@ -205,7 +205,7 @@ public static class SwarmBuilderServiceExtensions
         }
         catch (SwarmException e)
         {
-            throw new SwarmException(e.Code, $"the service '{name}' of {method} is not valid: {e.Explain()}", e)
+            throw new SwarmException(e.Code, $"the service '{name}' passed to {method} is not valid: {e.Explain()}", e)
             {
                 Reason = e.Reason,
                 Arguments = e.Arguments,

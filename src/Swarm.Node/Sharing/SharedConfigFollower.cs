@@ -26,7 +26,7 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         if (copy.IsPrivate)
         {
             return (
-                $"{Subject} lacks the label {SharedConfigs.Label}=true, so this host keeps its values. Create it with this label",
+                $"{Subject} lacks the label {SharedConfigs.Label}=true, so this host keeps its current values. Recreate it with this label",
                 null
             );
         }
@@ -49,12 +49,14 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         }
         catch (AggregateException e)
         {
-            return ($"the application has thrown an exception for the new values of {Subject}. Read the log, and correct them", e);
+            return (
+                $"the application threw an exception while applying the new values of {Subject}. Check the log and correct the values", e);
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {
             return (
-                $"{Subject} is not a valid JSON object with unique keys, so this host keeps its values. Run 'swarmctl config update {Config} --file FILE'",
+                $"{Subject} is not a valid JSON object with unique keys, so this host keeps its current values. "
+                    + $"Run 'swarmctl config update {Config} --file FILE'",
                 e
             );
         }

@@ -218,6 +218,6 @@ internal abstract class SharedDataFollower : HostFeature
             copy = call.ResponseStream.Current;
         }
 
-        return copy ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the manager has ended the call without a response");
+        return copy ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the manager completed the call without a response");
     }
 }

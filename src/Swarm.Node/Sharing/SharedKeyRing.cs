@@ -91,7 +91,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
             }
             catch (Exception e)
             {
-                SetProblem("Data Protection cannot use the keys of the cluster. The log has the reason", e);
+                SetProblem("Data Protection cannot use the cluster's keys. See the log for details", e);
                 return;
             }
 
@@ -111,7 +111,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
         }
         catch (SwarmException e)
         {
-            SetProblem($"the next Data Protection key is not stored. This host tries again: {e.Message}");
+            SetProblem($"failed to store the next Data Protection key. This host will retry: {e.Message}");
         }
     }
 

@@ -31,6 +31,6 @@ internal sealed class SharedKeyRingProvider(SharedKeyRing keys) : IKeyRingProvid
         public IAuthenticatedEncryptor GetAuthenticatedEncryptorByKeyId(Guid keyId, out bool isRevoked) => throw NotStarted();
 
         private static InvalidOperationException NotStarted() =>
-            new("The Data Protection keys come from the cluster. Use them after the start of the host.");
+            new("The Data Protection keys are loaded from the cluster and are not available until the host has started.");
     }
 }

@@ -6,13 +6,13 @@ namespace Swarm.Hosting;
 /// <summary>Log messages for Data Protection keys and shared configs. Event IDs and names are part of the public contract.</summary>
 internal static partial class SharingLog
 {
-    [LoggerMessage(EventId = 85, Level = LogLevel.Information, Message = "uses the config {Config}")]
+    [LoggerMessage(EventId = 85, Level = LogLevel.Information, Message = "using config {Config}")]
     public static partial void ConfigLoaded(ILogger logger, string config);
 
     [LoggerMessage(
         EventId = 86,
         Level = LogLevel.Information,
-        Message = "the cluster has no config {Config}, so the other sources of the configuration apply"
+        Message = "the cluster has no config {Config}, so the other configuration sources apply"
     )]
     public static partial void ConfigMissing(ILogger logger, string config);
 
@@ -22,15 +22,16 @@ internal static partial class SharingLog
     [LoggerMessage(
         EventId = 88,
         Level = LogLevel.Warning,
-        Message = "cannot read {Subject} from the cluster. The host keeps what it has, and tries again: {Reason}"
+        Message = "failed to read {Subject} from the cluster. The host keeps its current data and will retry: {Reason}"
     )]
     public static partial void SharedDataNotRead(ILogger logger, string subject, string reason);
 
     [LoggerMessage(
         EventId = 89,
         Level = LogLevel.Warning,
-        Message = "the state directory {Directory} is not on a volume. If all managers are replaced at once, the Data Protection keys are "
-            + "lost, with all logins and protected data. Mount a volume there, and create backups"
+        Message = "the state directory {Directory} is not on a volume. "
+            + "If all managers are replaced at once, the Data Protection keys are lost, along with all logins and protected data. "
+            + "Mount a volume there and take backups"
     )]
     public static partial void KeysCanBeLost(ILogger logger, string directory);
 }

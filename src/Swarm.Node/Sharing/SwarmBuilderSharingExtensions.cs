@@ -61,7 +61,7 @@ public static class SwarmBuilderSharingExtensions
         if (!SwarmNames.IsSecretName(name))
         {
             throw new ArgumentException(
-                $"'{name}' is no valid config name. Use 1 to {SwarmNames.MaxSecretName} letters, digits, dots, hyphens and underscores.",
+                $"'{name}' is not a valid config name. Use 1 to {SwarmNames.MaxSecretName} letters, digits, dots, hyphens or underscores.",
                 nameof(name)
             );
         }
@@ -75,7 +75,8 @@ public static class SwarmBuilderSharingExtensions
     private static IKeyRing BuildKeyRing(IServiceProvider services, ServiceDescriptor standard)
     {
         Type type = standard.ImplementationType
-            ?? throw new InvalidOperationException("The application has its own IKeyRingProvider. Remove it, or AddSharedDataProtection.");
+            ?? throw new InvalidOperationException(
+                "The application registers its own IKeyRingProvider. Remove either that registration or the AddSharedDataProtection call.");
         return ((IKeyRingProvider)ActivatorUtilities.CreateInstance(services, type)).GetCurrentKeyRing();
     }
 

@@ -57,7 +57,7 @@ internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILog
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the user of this program has no home directory, and TLS in .NET needs one. Set the environment variable HOME to any directory."
+                "the current user has no home directory, which .NET requires for TLS. Set the HOME environment variable to any directory."
             );
         }
     }

@@ -20,8 +20,8 @@ internal static class NodeAddresses
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the transport of this manager needs a fixed port, but the address is {listen}. "
-                    + "Set a port in --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)."
+                $"this manager's transport requires a fixed port, but the address is {listen}. Set a port in --listen-remote-api (in C#: "
+                    + "SwarmNodeOptions.Addresses.Listen)."
             );
         }
 
@@ -134,7 +134,7 @@ internal static class NodeAddresses
             return IsWildcard(address)
                 ? throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"other nodes cannot send to {text}. Use one address of this machine ({Option})"
+                    $"other nodes cannot send to {text}. Use a specific address of this machine ({Option})"
                 )
                 : address.ToString();
         }
@@ -151,7 +151,7 @@ internal static class NodeAddresses
             ? preferred[0].ToString()
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"interface {text} has {preferred.Length} addresses. Use one IP address instead of the interface ({Option})"
+                $"interface {text} has {preferred.Length} addresses. Specify an IP address instead of the interface ({Option})"
             );
     }
 

@@ -62,7 +62,7 @@ public sealed class RaftInitialState
         if (HardState.IsRepairing)
         {
             throw new InvalidOperationException(
-                $"member {member} cannot form a new group: its log was damaged, and it has not received the log again. Use another member."
+                $"member {member} cannot form a new group: its log was corrupted and has not been restored yet. Use another member."
             );
         }
 
@@ -79,8 +79,7 @@ public sealed class RaftInitialState
         if (!members.Voters.Contains(member) || members.IsJoint)
         {
             throw new InvalidOperationException(
-                $"member {member} cannot form a new group: after entry {log.LastIndex}, the members "
-                    + $"are {members}. Use a member that is a voter."
+                $"member {member} cannot form a new group: after entry {log.LastIndex}, the members are {members}. Use a voting member."
             );
         }
 

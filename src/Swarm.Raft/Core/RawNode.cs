@@ -322,8 +322,8 @@ public sealed class RawNode
         if (snapshot.Index > log.Applied || snapshot.Index < log.Snapshot.Index)
         {
             throw new ArgumentException(
-                $"the snapshot cannot end at entry {snapshot.Index}: it must end between {log.Snapshot.Index}, the end of the latest "
-                    + $"snapshot, and {log.Applied}, the last applied entry.",
+                $"the snapshot cannot end at entry {snapshot.Index}: it must end between {log.Snapshot.Index}, "
+                    + $"the end of the latest snapshot, and {log.Applied}, the last applied entry.",
                 nameof(snapshot)
             );
         }

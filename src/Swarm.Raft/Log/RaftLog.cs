@@ -175,8 +175,8 @@ internal sealed class RaftLog
         if (index > LastIndex)
         {
             throw new RaftStateException(
-                $"the leader reports that entry {index} is committed, but the log of this member ends at {LastIndex}. This member lost "
-                    + "entries, or another process uses its id"
+                $"the leader reports that entry {index} is committed, but the log of this member ends at {LastIndex}. "
+                    + "This member lost entries, or another process uses its id"
             )
             {
                 HasLostEntries = true,
@@ -235,8 +235,8 @@ internal sealed class RaftLog
         if (index < Applied || index > Applying)
         {
             throw new RaftStateException(
-                $"entry {index} cannot be applied now: the last applied entry is {Applied}, and the last "
-                    + $"entry that was passed to the program is {Applying}"
+                $"entry {index} cannot be applied: the last applied entry is {Applied}, "
+                    + $"and the last entry handed to the application is {Applying}"
             );
         }
 
@@ -317,8 +317,8 @@ internal sealed class RaftLog
 
     private RaftStateException CreateContradiction(ulong index) =>
         new(
-            $"the leader sent a different entry {index}, but this entry is already committed here (commit index {Committed}). One of the "
-                + "two logs is damaged. This log may be the only one with acknowledged writes"
+            $"the leader sent a different entry {index}, but this entry is already committed here (commit index {Committed}). "
+                + "One of the two logs is corrupt. This log may be the only one with acknowledged writes"
         );
 
     private void Truncate(ulong from)

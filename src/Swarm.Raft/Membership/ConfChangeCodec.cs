@@ -95,7 +95,7 @@ internal static class ConfChangeCodec
 
         return transition <= (ulong)ConfChangeTransition.JointExplicit
             ? new ConfChangeV2(changes, (ConfChangeTransition)transition, context)
-            : throw new FormatException($"a membership change has the unknown transition {transition}");
+            : throw new FormatException($"a membership change has unknown transition {transition}");
     }
 
     private static ConfChangeSingle Single(ReadOnlySpan<byte> data)
@@ -122,7 +122,7 @@ internal static class ConfChangeCodec
     private static ConfChangeType TypeOf(ulong number) =>
         number <= (ulong)ConfChangeType.AddLearnerNode
             ? (ConfChangeType)number
-            : throw new FormatException($"a membership change has the unknown type {number}");
+            : throw new FormatException($"a membership change has unknown type {number}");
 
     private static Field Next(ReadOnlySpan<byte> data, ref int at, out bool isBytes)
     {
@@ -148,7 +148,7 @@ internal static class ConfChangeCodec
     {
         if (count > (ulong)(data.Length - at))
         {
-            throw new FormatException($"a membership change is incomplete at byte {at}");
+            throw new FormatException($"a membership change is truncated at byte {at}");
         }
 
         ReadOnlySpan<byte> taken = data.Slice(at, (int)count);
@@ -163,7 +163,7 @@ internal static class ConfChangeCodec
         {
             if (at == data.Length)
             {
-                throw new FormatException($"a membership change is incomplete at byte {at}");
+                throw new FormatException($"a membership change is truncated at byte {at}");
             }
 
             byte next = data[at++];
@@ -174,7 +174,7 @@ internal static class ConfChangeCodec
             }
         }
 
-        throw new FormatException($"a membership change contains a number of more than 64 bits before byte {at}");
+        throw new FormatException($"a membership change contains a varint longer than 64 bits before byte {at}");
     }
 
     private static void WriteNumber(List<byte> to, int field, ulong value)

@@ -125,6 +125,6 @@ public sealed class ConfState : IEquatable<ConfState>
     private static ulong[] Sorted(IEnumerable<ulong> ids)
     {
         ulong[] sorted = [.. ids.Distinct().Order()];
-        return sorted is [0, ..] ? throw new ArgumentException("0 is not a valid member id.", nameof(ids)) : sorted;
+        return sorted is [0, ..] ? throw new ArgumentException("0 is not a valid member ID.", nameof(ids)) : sorted;
     }
 }

@@ -38,13 +38,13 @@ public sealed class RaftException : Exception
         code switch
         {
             RaftErrorCode.NotLeader when leader != 0 => $"This member is not the leader. Send the request to member {leader}.",
-            RaftErrorCode.NotLeader => "This member is not the leader, and no leader is known now. Try again later.",
+            RaftErrorCode.NotLeader => "This member is not the leader, and no leader is currently known. Try again later.",
             RaftErrorCode.OutcomeUnknown =>
                 "The leader changed or the connection failed. The request may still take effect, so retry it only if it is idempotent.",
-            RaftErrorCode.Busy => "Too many requests are waiting on this member. Try again later.",
-            RaftErrorCode.ChangeNotAllowed => "The members cannot be changed in this way now. Another membership change may be in "
-                + "progress. Try again later.",
-            RaftErrorCode.InvalidChange => "The members cannot be changed in this way. Check the ids of the members.",
-            _ => "The member has stopped. Requests in progress may have been executed. Start the member again.",
+            RaftErrorCode.Busy => "Too many requests are pending on this member. Try again later.",
+            RaftErrorCode.ChangeNotAllowed =>
+                "The membership change is not allowed right now. Another membership change may be in progress. Try again later.",
+            RaftErrorCode.InvalidChange => "The membership change is invalid. Check the member IDs.",
+            _ => "The member has stopped. In-flight requests may have been executed. Restart the member.",
         };
 }

@@ -28,7 +28,7 @@ internal static class RaftMeter
             "swarm.raft.leading",
             static () => Read(static n => n.LeadingTerm > 0 ? 1 : 0),
             "{member}",
-            "1 if the member leads, otherwise 0"
+            "1 if the member is the leader, otherwise 0"
         );
 
     public static ObservableGauge<long> Applied { get; } =
@@ -52,11 +52,11 @@ internal static class RaftMeter
             "swarm.raft.disk.size",
             static () => Read(static n => n.BytesOnDisk),
             "By",
-            "Size of the log and the snapshots at the last write"
+            "Size of the log and snapshots as of the last write"
         );
 
     public static Counter<long> Elections { get; } =
-        Meter.CreateCounter<long>("swarm.raft.elections", "{election}", "Successful elections that the member observed");
+        Meter.CreateCounter<long>("swarm.raft.elections", "{election}", "Successful elections observed by the member");
 
     public static Histogram<double> CommitDuration { get; } =
         Meter.CreateHistogram(
@@ -71,7 +71,7 @@ internal static class RaftMeter
         Meter.CreateHistogram(
             "swarm.raft.write.duration",
             "s",
-            "Duration of a write to the log, with its flush to the disk",
+            "Duration of a log write, including the flush to disk",
             null,
             Durations
         );

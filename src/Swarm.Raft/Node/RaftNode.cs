@@ -126,7 +126,7 @@ public sealed class RaftNode : IAsyncDisposable
     {
         if (Deciding.IsStarted)
         {
-            throw new InvalidOperationException("The member was already started. Create a new member for each start.");
+            throw new InvalidOperationException("The member has already been started. Create a new instance to restart it.");
         }
 
         if (_start.Index > 0)

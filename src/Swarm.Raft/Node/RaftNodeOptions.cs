@@ -66,7 +66,7 @@ public sealed class RaftNodeOptions
         Check(
             TickInterval >= TimeSpan.FromMilliseconds(1) && TickInterval <= TimeSpan.FromMinutes(1),
             nameof(TickInterval),
-            "must be from 1 ms to 1 min"
+            "must be between 1 ms and 1 min"
         );
         Check(MaxWaiting >= 1, nameof(MaxWaiting), "must be at least 1");
         Check(MaxReceived >= 1, nameof(MaxReceived), "must be at least 1");

@@ -74,7 +74,7 @@ internal sealed class DiskContents
                 throw new LogCorruptedException(
                     Path.Combine(directory, FileNames.Segment(1)),
                     0,
-                    $"the log is missing: the directory contains the snapshot {name}, but no segment"
+                    $"the log is missing: the directory contains snapshot {name} but no segments"
                 );
             }
 
@@ -125,7 +125,7 @@ internal sealed class DiskContents
                 throw new LogCorruptedException(
                     path,
                     FileHeader.Size,
-                    $"the file contains the snapshot {reader.Metadata}, but has the name of another one"
+                    $"the file contains snapshot {reader.Metadata}, which does not match its file name"
                 );
             }
 

@@ -8,8 +8,8 @@ namespace Swarm.Raft.Storage;
 public sealed class LogCorruptedException : IOException
 {
     private const string RestoreOrRejoin =
-        "Do not change the files. If the other members are a healthy majority, remove this member from the group, delete its directory, "
-        + "and add it again. No data is lost then. Otherwise restore a backup into a new group.";
+        "Do not modify the files. If the other members form a healthy quorum, remove this member from the group, delete its directory, "
+            + "and add it again; no data will be lost. Otherwise, restore a backup into a new group.";
 
     /// <summary>Initializes a new instance for <see cref="LogProblem.Damaged"/>.</summary>
     /// <param name="offset">The byte offset in the file.</param>
@@ -30,7 +30,7 @@ public sealed class LogCorruptedException : IOException
         string remedy,
         Exception? innerException = null
     )
-        : base($"{file} is damaged at offset {offset}: {finding}. {remedy}", innerException)
+        : base($"{file} is corrupt at offset {offset}: {finding}. {remedy}", innerException)
     {
         File = file;
         Offset = offset;

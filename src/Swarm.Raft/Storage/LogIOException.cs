@@ -63,14 +63,14 @@ public sealed class LogIOException : IOException
             DiskOperation.Create => "cannot create",
             DiskOperation.Read => "cannot read",
             DiskOperation.Write => "cannot write",
-            DiskOperation.Flush => "cannot make durable (fsync)",
-            DiskOperation.SetLength => "cannot change the length of",
+            DiskOperation.Flush => "cannot fsync",
+            DiskOperation.SetLength => "cannot resize",
             DiskOperation.Rename => "cannot rename",
             DiskOperation.Delete => "cannot delete",
             DiskOperation.List => "cannot list",
-            DiskOperation.SyncDirectory => "cannot make durable (fsync) the directory",
+            DiskOperation.SyncDirectory => "cannot fsync directory",
             DiskOperation.Lock => "cannot lock",
-            _ => "cannot encrypt for",
+            _ => "cannot encrypt data for",
         };
 
     private static string FormatOffset(DiskOperation operation, long offset) =>

@@ -13,9 +13,9 @@ public sealed class LogKeyException : IOException
     public LogKeyException(string file, long offset, uint keyId)
         : base(
             keyId == 0
-                ? $"{file} is not encrypted at offset {offset}, but the program uses a cipher. Open this directory without a cipher."
-                : $"{file} is encrypted at offset {offset} with key {keyId}, which the cipher does not have. Nothing is damaged. "
-                    + "Add the keys of this directory to the cipher."
+                ? $"{file} is not encrypted at offset {offset}, but a cipher is configured. Open this directory without a cipher."
+                : $"{file} is encrypted at offset {offset} with key {keyId}, which the cipher does not have. The data is not corrupt. "
+                    + "Add this directory's keys to the cipher."
         )
     {
         File = file;

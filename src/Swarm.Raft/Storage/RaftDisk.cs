@@ -55,7 +55,7 @@ public sealed partial class RaftDisk : IDisposable
             throw new LogCorruptedException(
                 options.Directory,
                 0,
-                $"it is the directory of {recovered.Identity}, not of {identity}",
+                $"the directory belongs to {recovered.Identity}, not {identity}",
                 LogProblem.OtherMember,
                 "Use a separate directory for each member."
             );
@@ -140,7 +140,7 @@ public sealed partial class RaftDisk : IDisposable
         if (identity.Member == 0 || identity.Group.Length > 256)
         {
             throw new ArgumentException(
-                $"{identity} is not valid: the member must not be 0, and the group can have at most 256 characters.",
+                $"{identity} is not valid: the member ID must not be 0, and the group name must be at most 256 characters.",
                 nameof(identity)
             );
         }
@@ -180,7 +180,7 @@ public sealed partial class RaftDisk : IDisposable
                 0,
                 "there is no log",
                 LogProblem.NoLog,
-                "Use the directory that contains the *.log files of a member."
+                "Specify the directory that contains a member's *.log files."
             )
             : contents.Recovery(contents.Log.Replay.Identity);
     }
@@ -398,7 +398,7 @@ public sealed partial class RaftDisk : IDisposable
                 cause.Operation,
                 cause.File,
                 cause.Offset,
-                $"{cause.Reason} (this error stopped the log earlier. Remove the cause, then start the member again)",
+                $"{cause.Reason} (this error stopped the log earlier. Fix the cause, then restart the member)",
                 cause.ErrorNumber,
                 cause
             );

@@ -110,7 +110,7 @@ public sealed class RaftDiskOptions
     {
         if (value < min || value > max)
         {
-            throw new ArgumentException($"{name} is {value}. It must be from {min} to {max}.");
+            throw new ArgumentException($"{name} is {value}. It must be between {min} and {max}.");
         }
     }
 }

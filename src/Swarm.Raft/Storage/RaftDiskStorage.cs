@@ -152,7 +152,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     public void RotateSoon()
     {
         IRaftWorkQueue writing = _writing
-            ?? throw new InvalidOperationException("To change keys, pass the write queue to the constructor of RaftDiskStorage.");
+            ?? throw new InvalidOperationException("To rotate keys, pass the write queue to the RaftDiskStorage constructor.");
         writing.Post(
             IgnoreStopped(() =>
             {

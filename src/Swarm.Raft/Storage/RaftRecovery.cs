@@ -64,21 +64,22 @@ public sealed class RaftRecovery
             var losses = new List<string>();
             if (LostEnd is { } end)
             {
-                losses.Add($"{end.File} is damaged at offset {end.Offset}: {end.Finding}. The writes from there on are lost");
+                losses.Add($"{end.File} is corrupt at offset {end.Offset}: {end.Finding}. All writes from that point on were lost");
             }
             else if (TruncatedFile is not null)
             {
-                string entries = TruncatedEntries == 0 ? "" : $" with {TruncatedEntries} entries";
+                string entries = TruncatedEntries == 0 ? "" : $" ({TruncatedEntries} entries)";
                 losses.Add(
-                    $"{TruncatedFile}: the last {TruncatedBytes} bytes{entries} are incomplete and were removed. "
-                        + "This is normal after a power failure. Otherwise, check the disk of this machine"
+                    $"{TruncatedFile}: the last {TruncatedBytes} bytes{entries} were incomplete and have been truncated. "
+                        + "This is normal after a power failure. Otherwise, check this machine's disk"
                 );
             }
 
             if (DamagedSnapshot is { } snapshot)
             {
                 losses.Add(
-                    $"{snapshot.File} is damaged and was replaced by an older snapshot and the log: {snapshot.Finding}. Check the disk of this machine"
+                    $"{snapshot.File} is corrupt and the state was recovered from an older snapshot and the log: {snapshot.Finding}. "
+                        + "Check this machine's disk"
                 );
             }
 

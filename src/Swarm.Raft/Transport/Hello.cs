@@ -58,14 +58,14 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         var from = new LittleEndianReader(data);
         if (from.ReadUInt32() != Magic)
         {
-            throw new FormatException("The other side is not a member of a Swarm.Raft group.");
+            throw new FormatException("The remote peer is not a member of a Swarm.Raft group.");
         }
 
         byte version = from.ReadByte();
         if (version != Version)
         {
             throw new FormatException(
-                $"The other member uses version {version} of the connection, but this member supports only version {Version}."
+                $"The other member uses protocol version {version}, but this member supports only version {Version}."
             );
         }
 
@@ -85,6 +85,6 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
         from.End();
         return Enum.IsDefined(kind)
             ? hello
-            : throw new FormatException($"The other member opened a connection of the unknown kind {(byte)kind}.");
+            : throw new FormatException($"The other member opened a connection of unknown kind {(byte)kind}.");
     }
 }

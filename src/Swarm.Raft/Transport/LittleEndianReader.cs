@@ -51,7 +51,7 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
         return count <= (data.Length - _at) / itemBytes
             ? (int)count
             : throw new FormatException(
-                $"A Raft message is incomplete: {count} items were expected at byte {_at}, but only {data.Length - _at} bytes follow."
+                $"A Raft message is truncated: {count} items were expected at byte {_at}, but only {data.Length - _at} bytes follow."
             );
     }
 
@@ -69,7 +69,7 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
         if (count > data.Length - _at)
         {
             throw new FormatException(
-                $"A Raft message is incomplete: {count} bytes were expected at byte {_at}, but only {data.Length - _at} follow."
+                $"A Raft message is truncated: {count} bytes were expected at byte {_at}, but only {data.Length - _at} follow."
             );
         }
 

@@ -29,6 +29,6 @@ internal static class MemberAddress
             }
         }
 
-        throw new FormatException($"'{text}' is not an address with a port. Use an address such as 10.0.0.1:7001 or host:7001.");
+        throw new FormatException($"'{text}' is not a valid host:port address. Use an address such as 10.0.0.1:7001 or host:7001.");
     }
 }

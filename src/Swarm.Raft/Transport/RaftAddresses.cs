@@ -101,7 +101,7 @@ public sealed class RaftAddresses
         if (version != FormatVersion)
         {
             throw new InvalidDataException(
-                $"The addresses of the members have format {version}, but this program supports only format {FormatVersion}."
+                $"The member addresses use format {version}, but this application supports only format {FormatVersion}."
             );
         }
 

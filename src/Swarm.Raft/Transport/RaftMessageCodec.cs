@@ -46,7 +46,7 @@ public static class RaftMessageCodec
         long size = GetSize(message);
         if (size > Array.MaxLength)
         {
-            throw new ArgumentException($"a message of {size} bytes cannot be encoded, because it is larger than 2 GiB.", nameof(message));
+            throw new ArgumentException($"a message of {size} bytes cannot be encoded because it is larger than 2 GiB.", nameof(message));
         }
 
         var to = new SpanWriter(output.GetSpan((int)size));
@@ -105,7 +105,7 @@ public static class RaftMessageCodec
         if (version != Version)
         {
             throw new FormatException(
-                $"A Raft message has version {version}, but this program supports only version {Version}. "
+                $"A Raft message has version {version}, but this member supports only version {Version}. "
                     + "Use the same version of Swarm.Raft on all members."
             );
         }
@@ -118,7 +118,7 @@ public static class RaftMessageCodec
             || (flags & (HasSnapshot | AutoLeave)) == AutoLeave
         )
         {
-            throw new FormatException($"A Raft message has the unknown type {type} or the unknown flags {flags}.");
+            throw new FormatException($"A Raft message has unknown type {type} or unknown flags {flags}.");
         }
 
         var message = new RaftMessage
@@ -163,7 +163,7 @@ public static class RaftMessageCodec
             entries[i] =
                 type <= (byte)EntryType.ConfChangeV2
                     ? new LogEntry(term, index, from.ReadBytes(), (EntryType)type)
-                    : throw new FormatException($"Entry {index} in a Raft message has the unknown type {type}.");
+                    : throw new FormatException($"Entry {index} in a Raft message has unknown type {type}.");
         }
 
         return entries;

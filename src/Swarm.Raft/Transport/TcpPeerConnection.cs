@@ -134,7 +134,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
         return length <= max
             ? length
             : throw new FormatException(
-                $"A frame has {length} bytes, but only {max} are allowed here. Use the same options and the same version on all members."
+                $"A frame of {length} bytes exceeds the limit of {max} bytes. Use the same options and version on all members."
             );
     }
 

@@ -43,7 +43,7 @@ public sealed partial class TcpRaftTransport
             // A DNS record can be missing or stale while a pod starts. Waiting doesn't fix the other errors.
             if (name is null || e.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
             {
-                throw new IOException($"Cannot listen on {address} for other members of the group '{Options.Group}': {e.Message}", e);
+                throw new IOException($"Cannot listen on {address} for other members of group '{Options.Group}': {e.Message}", e);
             }
 
             ReportListenProblem(name, e);
@@ -133,7 +133,7 @@ public sealed partial class TcpRaftTransport
     {
         string problem =
             $"The listen address {name.Host}:{name.Port} does not resolve to a usable address on this machine ({error.Message}). "
-            + "This member keeps trying. Check the DNS record, or set Listen to a local IP address and port.";
+                + "This member will keep retrying. Check the DNS record, or set Listen to a local IP address and port.";
         if (problem != _listenProblem)
         {
             _listenProblem = problem;

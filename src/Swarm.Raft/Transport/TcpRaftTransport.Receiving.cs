@@ -54,7 +54,7 @@ public sealed partial class TcpRaftTransport
                 if (e.SocketErrorCode is not (SocketError.Interrupted or SocketError.OperationAborted) && !Volatile.Read(ref _disposed))
                 {
                     // For example, the process has too many open files. Other connections may close soon.
-                    Report($"Cannot accept a connection from another member: {e.Message}");
+                    Report($"Failed to accept a connection from another member: {e.Message}");
                 }
 
                 stop.WaitHandle.WaitOne(RetryDelay);
@@ -92,12 +92,12 @@ public sealed partial class TcpRaftTransport
     /// <summary>Starts on a dedicated thread. Only snapshot and report connections leave it, after the handshake.</summary>
     private async Task ServeAsync(Socket caller, CancellationToken stop)
     {
-        string from = "An unknown program";
+        string from = "An unknown peer";
         Hello? accepted = null;
         try
         {
             EndPoint? address = caller.RemoteEndPoint;
-            from = $"A program at {address}";
+            from = $"A peer at {address}";
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
             limit.CancelAfter(Options.Timeout);
             using CancellationTokenRegistration closing = limit.Token.Register(caller.Dispose);
@@ -127,7 +127,7 @@ public sealed partial class TcpRaftTransport
             if (!stop.IsCancellationRequested && (accepted is null || e is FormatException))
             {
                 Report(
-                    $"{from} sent invalid data, or closed the connection too early. Check that it is a member of the group '{Options.Group}' "
+                    $"{from} sent invalid data or closed the connection prematurely. Check that it is a member of group '{Options.Group}' "
                         + $"and has the same TLS settings: {e.Message}"
                 );
             }
@@ -149,7 +149,7 @@ public sealed partial class TcpRaftTransport
     {
         if (hello.Group != Options.Group)
         {
-            return $"this is a member of the group '{Options.Group}', not of '{hello.Group}'";
+            return $"this member belongs to group '{Options.Group}', not '{hello.Group}'";
         }
 
         if (hello.Address.Length > 0)
@@ -171,7 +171,7 @@ public sealed partial class TcpRaftTransport
         if (Volatile.Read(ref _node) is null)
         {
             NoteAddress(hello);
-            return $"the directory of member {Options.Id} is empty, so this member first asks the other members how to start";
+            return $"the directory of member {Options.Id} is empty, so it must first ask the other members how to start";
         }
 
         if (hello.History != Options.History)
@@ -181,12 +181,13 @@ public sealed partial class TcpRaftTransport
 
         if (hello.To != Options.Id || hello.From == Options.Id || hello.From == 0)
         {
-            return $"this is member {Options.Id}, but member {hello.From} expects member {hello.To} here";
+            return $"this is member {Options.Id}, but member {hello.From} expected member {hello.To} at this address";
         }
 
         if (_addresses().IsRemoved(hello.From))
         {
-            return $"member {hello.From} was removed from the group '{Options.Group}'. To add it again, use a new id and an empty directory";
+            return $"member {hello.From} was removed from the group '{Options.Group}'. To add it again, "
+                + "use a new ID and an empty directory";
         }
 
         NoteAddress(hello);

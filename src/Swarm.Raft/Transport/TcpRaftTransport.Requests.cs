@@ -35,7 +35,7 @@ public sealed partial class TcpRaftTransport
         if (request.Length > Options.MaxMessageBytes)
         {
             throw new ArgumentException(
-                $"the request has {request.Length} bytes, but only {Options.MaxMessageBytes} are allowed.",
+                $"the request of {request.Length} bytes exceeds the limit of {Options.MaxMessageBytes} bytes.",
                 nameof(request)
             );
         }
@@ -257,7 +257,8 @@ public sealed partial class TcpRaftTransport
     private string DescribeHistories(in Hello hello) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"member {Options.Id} and member {hello.From} have different histories of the group '{Options.Group}': {Options.History:x} and {hello.History:x}. "
-                + $"Their data is different. Find out which members have the right data. Then stop the others, delete their directories and start them again"
+            $"member {Options.Id} and member {hello.From} have different histories of the group '{Options.Group}': "
+                + $"{Options.History:x} and {hello.History:x}. Their data has diverged. Determine which members have the correct data, "
+                + $"then stop the others, delete their directories and restart them"
         );
 }

@@ -60,7 +60,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(node);
         if (_node is not null)
         {
-            throw new InvalidOperationException("The transport was already started. Create a new transport for each start.");
+            throw new InvalidOperationException("The transport has already been started. Create a new instance to restart it.");
         }
 
         node.Inbox.AllowsInlining = true;
@@ -268,7 +268,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
         {
             Exit();
-            Report("Cannot start a thread for a connection between members. Raise the process's thread or memory limit.");
+            Report("Cannot start a thread for a peer connection. Raise the process's thread or memory limit.");
             return false;
         }
     }
@@ -312,7 +312,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            Report($"Unexpected error in the connection between members: {e}");
+            Report($"Unexpected error in a peer connection: {e}");
         }
 
         Exit();

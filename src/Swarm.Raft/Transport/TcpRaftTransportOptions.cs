@@ -78,7 +78,7 @@ public sealed record TcpRaftTransportOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {
-        Check(Group is { Length: >= 1 and <= 256 }, nameof(Group), "must have 1 to 256 characters");
+        Check(Group is { Length: >= 1 and <= 256 }, nameof(Group), "must be 1 to 256 characters long");
         Check(Id != 0, nameof(Id), "must not be 0");
         CheckAddress(Listen, nameof(Listen));
         CheckAddress(Address, nameof(Address));
@@ -87,20 +87,20 @@ public sealed record TcpRaftTransportOptions
                 || MemberAddress.Parse(AdvertisedAddress) is not IPEndPoint { Address: var ip }
                 || !(ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)),
             nameof(Address),
-            $"must be an address of this machine that other members can reach, because {Listen} means all addresses"
+            $"must be an address of this machine that other members can reach because {Listen} is a wildcard address"
         );
-        Check(Certificate is null == Authority is null, nameof(Authority), "and Certificate must both be set, or neither of them");
-        Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must contain its private key");
-        Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be from 2 MiB to 1 GiB");
+        Check(Certificate is null == Authority is null, nameof(Authority), "and Certificate must be set together");
+        Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must include a private key");
+        Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be between 2 MiB and 1 GiB");
         Check(
             Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10),
             nameof(Timeout),
-            "must be from 100 ms to 10 min"
+            "must be between 100 ms and 10 min"
         );
         Check(
             SnapshotEndTimeout > TimeSpan.Zero && SnapshotEndTimeout <= TimeSpan.FromDays(1),
             nameof(SnapshotEndTimeout),
-            "must be from 0 to 1 day"
+            "must be positive and at most 1 day"
         );
     }
 

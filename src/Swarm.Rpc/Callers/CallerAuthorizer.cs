@@ -137,7 +137,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         {
             // The call's responses may contain data that the client is no longer allowed to read.
             throw RpcErrors.ToRpcException(
-                new SwarmException(SwarmErrorCode.Unavailable, "the cluster changed the permissions of workers. Start the call again")
+                new SwarmException(SwarmErrorCode.Unavailable, "the cluster's worker permissions have changed. Retry the call")
             );
         }
     }
@@ -202,7 +202,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
 
         return role.IsClient()
-            ? "this client was revoked. Request a new client file from an administrator of the cluster"
+            ? "this client was revoked. Request a new client file from a cluster administrator"
             : RpcErrors.DescribeRemovedNode(id);
     }
 
@@ -311,18 +311,19 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             AllowedCallers.None => "nobody, because it has no declared roles (ManagerFeature.Roles)",
             AllowedCallers.Manager => "managers",
             AllowedCallers.Worker => "workers",
-            AllowedCallers.Manager | AllowedCallers.Client => "managers, and clients that may write",
+            AllowedCallers.Manager | AllowedCallers.Client => "managers and clients with write access",
             AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "managers and clients",
-            _ => "nodes of the cluster",
+            _ => "cluster nodes",
         };
 
     private static string Describe(CallerRole role, AllowedCallers allowed) =>
         role switch
         {
-            CallerRole.ReadOnlyClient => "a client that may only read",
+            CallerRole.ReadOnlyClient => "a read-only client",
             CallerRole.RestrictedClient => "a restricted client",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
-                "a worker. A program on a worker needs a client file for this. To create it, run on a manager: swarmctl client create",
+                "a worker. An application on a worker needs a client file for this call. To create one, run on a manager: "
+                    + "swarmctl client create",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
                 + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
             _ => $"a {role.ToString().ToLowerInvariant()}",

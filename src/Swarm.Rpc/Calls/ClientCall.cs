@@ -25,14 +25,14 @@ internal abstract class ClientCall : IDisposable
 
     public Task<Metadata> Headers => _headers.Task;
 
-    public Status Status => _status ?? throw new InvalidOperationException("the call has not ended yet");
+    public Status Status => _status ?? throw new InvalidOperationException("the call has not completed yet");
 
-    public Metadata Trailers => _status is null ? throw new InvalidOperationException("the call has not ended yet") : _trailers;
+    public Metadata Trailers => _status is null ? throw new InvalidOperationException("the call has not completed yet") : _trailers;
 
     /// <summary>Sends a message, waiting for space in the flow-control window.</summary>
     public Task WriteAsync(Packet message) =>
         _halfClosed
-            ? Task.FromException(new InvalidOperationException("the stream is completed, so you cannot write to it"))
+            ? Task.FromException(new InvalidOperationException("cannot write to a completed stream"))
             : SendAsync(message);
 
     public void Complete()
@@ -68,14 +68,14 @@ internal abstract class ClientCall : IDisposable
         if (timeout is { } wait)
         {
             _deadline = mailbox.Time.CreateTimer(
-                _ => mailbox.Post(() => Stop(StatusCode.DeadlineExceeded, "the deadline of the call passed")),
+                _ => mailbox.Post(() => Stop(StatusCode.DeadlineExceeded, "the call's deadline was exceeded")),
                 null,
                 wait > TimeSpan.Zero ? wait : TimeSpan.Zero,
                 Timeout.InfiniteTimeSpan
             );
         }
 
-        _cancellation = cancellationToken.Register(() => Stop(StatusCode.Cancelled, "the call was cancelled"));
+        _cancellation = cancellationToken.Register(() => Stop(StatusCode.Cancelled, "the call was canceled"));
         lock (_gate)
         {
             if (_status is not null)

@@ -122,7 +122,7 @@ public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercepto
         if (context.CancellationToken.IsCancellationRequested)
         {
             // The caller has disconnected, so the exception no longer matters.
-            return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
+            return new RpcException(new Status(StatusCode.Cancelled, "the call was canceled"));
         }
 
         if (error is OperationCanceledException)

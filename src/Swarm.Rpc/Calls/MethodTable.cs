@@ -87,7 +87,7 @@ internal sealed class MethodTable(int maxResponseSize, bool passesObjects) : Ser
     private static async Task<T> ReadOneAsync<T>(ServerCall call, Marshaller<T> marshaller) =>
         await call.Inbox.ReadAsync() is { } request
             ? request.Open(marshaller)
-            : throw new RpcException(new Status(StatusCode.Internal, "the call ended before its request arrived"));
+            : throw new RpcException(new Status(StatusCode.Internal, "the request stream closed before a request arrived"));
 
     private Task WriteAsync<T>(ServerCall call, Marshaller<T> marshaller, T message) =>
         call.WriteAsync(Packet.Of(message, marshaller, maxResponseSize, passesObjects));

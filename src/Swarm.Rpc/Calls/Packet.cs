@@ -56,7 +56,7 @@ internal sealed class Packet
     private static int CheckSize(int size, int maxSize) =>
         size <= maxSize
             ? size
-            : throw new RpcException(new Status(StatusCode.ResourceExhausted, $"the message has {size} bytes, but the limit is {maxSize}"));
+            : throw new RpcException(new Status(StatusCode.ResourceExhausted, $"the message is {size} bytes, but the limit is {maxSize}"));
 
     private sealed class Serialization : SerializationContext
     {

@@ -118,7 +118,7 @@ internal sealed class PacketCallInvoker(Func<IMethod, CallOptions, ClientCall> b
     private static async Task<T> ReadResponseAsync<T>(ClientCall call, Marshaller<T> marshaller)
     {
         Packet response = await call.Inbox.ReadAsync()
-            ?? throw new RpcException(new Status(StatusCode.Internal, "the server ended the call without a response"));
+            ?? throw new RpcException(new Status(StatusCode.Internal, "the server completed the call without a response"));
 
         // The response is valid only if the final status is OK.
         await call.Inbox.ReadAsync();

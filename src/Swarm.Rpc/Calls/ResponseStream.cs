@@ -33,7 +33,7 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
             {
                 return Task.FromException(
                     new InvalidOperationException(
-                        _ended ? "the call has ended" : "a stream supports only one write at a time. Await each write."
+                        _ended ? "the call has ended" : "the call has already completed"
                     )
                 );
             }

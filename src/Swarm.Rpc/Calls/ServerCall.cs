@@ -45,7 +45,7 @@ internal abstract class ServerCall
         }
         else
         {
-            Finish(new Status(StatusCode.Unimplemented, $"the server does not serve {method}"), []);
+            Finish(new Status(StatusCode.Unimplemented, $"the server does not implement {method}"), []);
         }
     }
 
@@ -57,8 +57,8 @@ internal abstract class ServerCall
             return;
         }
 
-        Inbox.End(() => new OperationCanceledException("the caller cancelled the call"), discard: true);
-        FailWrites(() => new OperationCanceledException("the caller cancelled the call"));
+        Inbox.End(() => new OperationCanceledException("the caller canceled the call"), discard: true);
+        FailWrites(() => new OperationCanceledException("the caller canceled the call"));
         _cancellation.Cancel();
     }
 

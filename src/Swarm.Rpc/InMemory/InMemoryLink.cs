@@ -134,7 +134,7 @@ internal sealed class InMemoryLink
             rejection = _broken;
             if (rejection is null && !call.IsTaskStream && _clientCalls.Count - _taskStreams >= _network.Options.MaxCallsPerConnection)
             {
-                rejection = new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls");
+                rejection = new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its concurrent call limit");
             }
 
             if (rejection is null)
@@ -257,7 +257,7 @@ internal sealed class InMemoryLink
         }
         else
         {
-            Break(new SwarmException(SwarmErrorCode.Unavailable, $"the connection to {host} broke"));
+            Break(new SwarmException(SwarmErrorCode.Unavailable, $"the connection to {host} was lost"));
         }
     }
 
@@ -338,7 +338,7 @@ internal sealed class InMemoryLink
     }
 
     private SwarmException CreateBrokenError() =>
-        new(SwarmErrorCode.Unavailable, $"the connection between {Client.Host} and {Server.Host} broke");
+        new(SwarmErrorCode.Unavailable, $"the connection between {Client.Host} and {Server.Host} was lost");
 
     private void ConnectTimedOut(string address)
     {
@@ -363,7 +363,7 @@ internal sealed class InMemoryLink
             (Peer, serverCredentials) = Listener is not { } listener
                 ? throw new SwarmException(
                     SwarmErrorCode.Unavailable,
-                    $"cannot connect to {address}: nothing listens there. Check the address and that the manager is running."
+                    $"cannot connect to {address}: nothing is listening there. Check the address and that the manager is running."
                 )
                 : listener.Accept(certificate, Client.Host);
         }
@@ -442,7 +442,7 @@ internal sealed class InMemoryLink
                 ? null
                 : throw new SwarmException(
                     SwarmErrorCode.Unauthenticated,
-                    $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster."
+                    $"its certificate is not valid for {serverName}. It is a different node, or not a manager of this cluster."
                 );
         }
         catch (SwarmException e)

@@ -41,7 +41,7 @@ internal sealed class InMemoryListener(
         NodeCredentials? own = credentials.Current;
         if (IsClosed)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "nothing listens there");
+            throw new SwarmException(SwarmErrorCode.Unavailable, "nothing is listening there");
         }
 
         if (options.IsLocal || callerPem is null)

@@ -52,7 +52,7 @@ public sealed class InMemoryNetwork
         {
             if (link.Client.Host == other || link.Server.Host == other)
             {
-                link.Break(new SwarmException(SwarmErrorCode.Unavailable, $"the connection between {host} and {other} broke"));
+                link.Break(new SwarmException(SwarmErrorCode.Unavailable, $"the connection between {host} and {other} was lost"));
             }
         }
     }

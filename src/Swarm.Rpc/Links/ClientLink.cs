@@ -83,7 +83,7 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
         if (!IsClosed)
         {
             _isRejected = true;
-            Close(new SwarmException(SwarmErrorCode.Unavailable, "the server has no link for this node"));
+            Close(new SwarmException(SwarmErrorCode.Unavailable, "the server does not accept a link from this node"));
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
                 _calls.GetValueOrDefault(call)?.OnEnd(LinkCallStatus.Parser.ParseFrom(payload));
                 break;
             default:
-                throw new InvalidDataException($"a server cannot send a frame of type {type} now");
+                throw new InvalidDataException($"unexpected frame of type {type} from the server");
         }
     }
 

@@ -48,7 +48,7 @@ internal sealed class Http2Relay(ClientCall call) : IDisposable
         }
         catch (Exception e)
         {
-            call.Fail(new SwarmException(SwarmErrorCode.Unavailable, $"the connection broke: {e.Message}", e));
+            call.Fail(new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost: {e.Message}", e));
         }
 
         await sending;

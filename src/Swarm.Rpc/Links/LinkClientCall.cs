@@ -108,7 +108,7 @@ internal sealed class LinkClientCall : ClientCall
     {
         if (start.Length > LinkFrames.MaxStartSize || _options.Headers?.Count > LinkFrames.MaxHeaders)
         {
-            Fail(new SwarmException(SwarmErrorCode.ResourceExhausted, "the call has too many headers, or they are too large"));
+            Fail(new SwarmException(SwarmErrorCode.ResourceExhausted, "the call exceeds the header count or size limit"));
         }
         else
         {

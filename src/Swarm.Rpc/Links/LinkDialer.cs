@@ -54,7 +54,8 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
             SslStream secure = await tls.SecureAsync(_stream, LinkFrames.Protocol, CancellationToken.None);
             if (secure.NegotiatedApplicationProtocol == LinkFrames.Protocol)
             {
-                _stream = new TlsWire(secure, _stream, link).TryStart() ? null : throw new IOException("it ended during the handshake");
+                _stream = new TlsWire(secure, _stream, link).TryStart() ? null : throw new IOException(
+                    "it was closed during the handshake");
             }
             else
             {
@@ -68,7 +69,7 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
             {
                 SwarmException known => known,
                 SocketException failed => tls.Explain(failed),
-                _ => new SwarmException(SwarmErrorCode.Unavailable, $"the connection broke: {e.Message}", e),
+                _ => new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost: {e.Message}", e),
             };
             link.Mailbox.Post(() => link.Close(reason));
             Stop();

@@ -82,7 +82,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
         }
         catch (Exception e) when (e is InvalidDataException or InvalidProtocolBufferException)
         {
-            Close(new SwarmException(SwarmErrorCode.Unavailable, $"the other node sent data that is not valid: {e.Message}", e));
+            Close(new SwarmException(SwarmErrorCode.Unavailable, $"the remote node sent invalid data: {e.Message}", e));
         }
 
         Keep(_isClosed ? [] : bytes, 0);
@@ -137,7 +137,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
 
         if (_wire.Unsent > MaxUnsent)
         {
-            Close(new SwarmException(SwarmErrorCode.Unavailable, "the other node does not read"));
+            Close(new SwarmException(SwarmErrorCode.Unavailable, "the remote node has stopped reading"));
         }
         else if (_closesWhenIdle && _wire.Unsent == 0 && IsIdle())
         {

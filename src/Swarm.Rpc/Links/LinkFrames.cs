@@ -82,7 +82,7 @@ internal static class LinkFrames
         uint length = BinaryPrimitives.ReadUInt32BigEndian(input[5..]);
         if (length > MaxPayloadSize)
         {
-            throw new InvalidDataException($"a frame has {length} bytes, but the limit is {MaxPayloadSize}");
+            throw new InvalidDataException($"a frame is {length} bytes, but the limit is {MaxPayloadSize}");
         }
 
         if (input.Length < HeaderSize + length)
@@ -121,7 +121,7 @@ internal static class LinkFrames
         }
         catch (ArgumentException e)
         {
-            throw new InvalidDataException("the name of a header is not valid", e);
+            throw new InvalidDataException("a header name is invalid", e);
         }
 
         return metadata;

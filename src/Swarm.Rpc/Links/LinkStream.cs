@@ -113,7 +113,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
 
         if (_owedCredit >= Window || payload.Length + (_parts?.WrittenCount ?? 0) > maxMessageSize)
         {
-            throw new InvalidDataException($"a message exceeds the window of its call, or the limit of {maxMessageSize} bytes");
+            throw new InvalidDataException($"a message exceeds the call's flow control window or the limit of {maxMessageSize} bytes");
         }
 
         // Acts as a memory barrier: either OnTaken sees the owed credit, or GiveCredit sees that the message was consumed.
@@ -158,7 +158,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
     {
         if (!BinaryPrimitives.TryReadUInt32BigEndian(payload, out uint credit) || credit > Window - _sendWindow)
         {
-            throw new InvalidDataException("the credit of a call exceeds the sent bytes");
+            throw new InvalidDataException("a call's flow control credit exceeds the bytes sent");
         }
 
         _sendWindow += (int)credit;

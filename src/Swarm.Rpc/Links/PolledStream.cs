@@ -148,7 +148,7 @@ internal sealed class PolledStream : Stream
         base.Dispose(disposing);
     }
 
-    private static NotSupportedException NotSupported() => new("a link is read asynchronously, and has no position");
+    private static NotSupportedException NotSupported() => new("a link stream supports only asynchronous reads and is not seekable");
 
     private void Close(bool discards)
     {

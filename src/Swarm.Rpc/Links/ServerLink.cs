@@ -80,7 +80,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
                 _calls.GetValueOrDefault(call)?.Cancel();
                 break;
             default:
-                throw new InvalidDataException($"a client cannot send this frame of type {type} now");
+                throw new InvalidDataException($"unexpected frame of type {type} from the client");
         }
     }
 
@@ -102,7 +102,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
             var rejection = new LinkCallStatus
             {
                 Code = (int)StatusCode.Unavailable,
-                Detail = "the connection accepts no further calls. Try again",
+                Detail = "the connection is not accepting new calls. Try again",
                 IsRejected = true,
             };
             Send(FrameType.End, number, rejection.ToByteArray());
@@ -191,7 +191,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
 
         private void Drop()
         {
-            Stream.FailWrites(static () => new OperationCanceledException("the caller cancelled the call"));
+            Stream.FailWrites(static () => new OperationCanceledException("the caller canceled the call"));
             _link.Remove(Stream);
         }
     }

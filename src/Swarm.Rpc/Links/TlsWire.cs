@@ -40,7 +40,7 @@ internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) 
 
     private async Task ReadAsync()
     {
-        SwarmException reason = new(SwarmErrorCode.Unavailable, "the other node closed the connection");
+        SwarmException reason = new(SwarmErrorCode.Unavailable, "the remote node closed the connection");
         byte[] buffer = new byte[ReadSize];
         try
         {
@@ -57,7 +57,7 @@ internal sealed class TlsWire(SslStream tls, PolledStream socket, LinkEnd link) 
         }
         catch (Exception e)
         {
-            reason = e as SwarmException ?? new SwarmException(SwarmErrorCode.Unavailable, $"the connection broke: {e.Message}", e);
+            reason = e as SwarmException ?? new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost: {e.Message}", e);
         }
 
         link.Mailbox.Post(() =>

@@ -267,7 +267,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
             { Code: SwarmErrorCode.Aborted or SwarmErrorCode.Internal or SwarmErrorCode.DeadlineExceeded } => Broken(known.Message, known),
             { Code: SwarmErrorCode.Unimplemented } => new SwarmException(
                 known.Code,
-                "this manager cannot connect clients to tasks, because it runs SwarmKit or an older version. Use another manager",
+                "this manager cannot connect clients to tasks because it runs SwarmKit or an older version. Use another manager",
                 known
             ),
             _ => known,

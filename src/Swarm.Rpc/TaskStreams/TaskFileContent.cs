@@ -62,7 +62,7 @@ internal sealed class TaskFileContent(TaskChannel channel, long length) : Stream
             TaskFrame? frame = await channel.ReadUntilEndAsync(TaskFrame.FrameOneofCase.Data, cancellationToken);
             if (frame is null || frame.Data.Length > length - _position)
             {
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"a file does not have its declared length of {length} bytes");
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"a file does not match its declared length of {length} bytes");
             }
 
             _chunk = frame.Data.Memory;

@@ -67,12 +67,13 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
         else if (e.SocketErrorCode == SocketError.AccessDenied)
         {
-            hint = "Only the user that runs the manager can open its socket.";
+            hint = "Only the user running the manager can open its socket.";
         }
         else
         {
             hint =
-                "Check that a manager is running on this machine, and that this is its control socket (swarmctl: --socket). A worker has none.";
+                "Check that a manager is running on this machine and that this is its control socket (swarmctl: --socket). "
+                    + "Workers have no control socket.";
         }
 
         // For a path that does not exist, .NET reports "Cannot assign requested address".
@@ -83,7 +84,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         }
         else if (e.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain)
         {
-            reason = "no DNS server knows this name";
+            reason = "the host name could not be resolved";
         }
         else
         {
@@ -159,8 +160,8 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
             {
                 throw new SwarmException(
                     SwarmErrorCode.Unauthenticated,
-                    $"no secure connection to {address}: {(e.InnerException?.Message ?? e.Message).TrimEnd('.')}. "
-                        + $"The server does not trust this {trust.Side} or does not use TLS. Check that this is not the port of a web server.",
+                    $"cannot establish a secure connection to {address}: {(e.InnerException?.Message ?? e.Message).TrimEnd('.')}. "
+                        + $"The server does not trust this {trust.Side} or does not use TLS. Check that this is not a web server's port.",
                     e
                 );
             }
@@ -234,7 +235,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         );
         if (problem is null && !CertificatePathValidator.HasName((X509Certificate2)certificate!, serverName))
         {
-            return $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster.";
+            return $"its certificate is not valid for {serverName}. It is a different node, or not a manager of this cluster.";
         }
 
         return problem;

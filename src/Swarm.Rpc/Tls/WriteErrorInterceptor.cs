@@ -71,7 +71,7 @@ internal sealed class WriteErrorInterceptor : Interceptor
             }
             catch (Exception e) when (e is IOException or HttpRequestException or ObjectDisposedException)
             {
-                throw new RpcException(new Status(StatusCode.Unavailable, $"the connection broke: {e.Message}", e));
+                throw new RpcException(new Status(StatusCode.Unavailable, $"the connection was lost: {e.Message}", e));
             }
         }
     }

@@ -26,7 +26,7 @@ public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
         {
             if (_channels.ContainsKey(name))
             {
-                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"two volume plugins have the name '{name}'. Use another name.");
+                throw new SwarmException(SwarmErrorCode.InvalidArgument, $"two volume plugins are named '{name}'. Use a unique name.");
             }
 
             _channels.Add(name, Open(name, path));
@@ -56,7 +56,7 @@ public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"'{name}={path}' is not a volume plugin: use a name and the path of its socket"
+                $"'{name}={path}' is not a valid volume plugin: specify a name and a socket path"
             );
         }
 
@@ -88,7 +88,7 @@ public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
             socket.Dispose();
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"cannot connect to volume plugin {name} at {endPoint}. Check that the plugin runs.",
+                $"cannot connect to volume plugin {name} at {endPoint}. Check that the plugin is running.",
                 e
             );
         }

@@ -51,7 +51,8 @@ internal static class ContainerExitStatus
             ? SwarmKitTexts.ContainerUnhealthy
             : string.Create(
                 CultureInfo.InvariantCulture,
-                $"{SwarmKitTexts.ContainerUnhealthy}: its check ended with exit code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
+                $"{SwarmKitTexts.ContainerUnhealthy}: the health check exited "
+                    + $"with code {last.ExitCode}{(output.Length > 0 ? ": " : "")}{output}"
             );
     }
 
@@ -101,7 +102,7 @@ internal static class ContainerExitStatus
         }
         else if (code == Killed && !isStopped)
         {
-            reason = $": killed from outside by SIGKILL{LimitText(container)}";
+            reason = $": killed externally by SIGKILL{LimitText(container)}";
         }
         else
         {
@@ -121,5 +122,5 @@ internal static class ContainerExitStatus
             : "";
 
     public static TaskExitException Removed(string name) =>
-        new(TaskExitException.UnknownExitCode, $"container {name} was removed from outside");
+        new(TaskExitException.UnknownExitCode, $"container {name} was removed externally");
 }

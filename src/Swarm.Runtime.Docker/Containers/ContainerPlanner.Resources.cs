@@ -62,7 +62,7 @@ internal static partial class ContainerPlanner
         {
             if (amounts.MemoryBytes < 0 || amounts.NanoCpus < 0)
             {
-                throw new TaskControllerException("limits and reservations of memory and CPU must not be negative");
+                throw new TaskControllerException("memory and CPU limits and reservations must not be negative");
             }
         }
 
@@ -73,7 +73,7 @@ internal static partial class ContainerPlanner
 
         if (resources.MemorySwappiness is < 0 or > 100)
         {
-            throw new TaskControllerException($"memory swappiness must be from 0 to 100, not {resources.MemorySwappiness}");
+            throw new TaskControllerException($"memory swappiness must be between 0 and 100, not {resources.MemorySwappiness}");
         }
     }
 }

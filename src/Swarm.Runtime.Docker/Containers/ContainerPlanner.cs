@@ -29,11 +29,11 @@ internal static partial class ContainerPlanner
     /// secret or config has not arrived yet.</exception>
     public static ContainerPlan Plan(ClusterTask task, ContainerPlanContext context)
     {
-        ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the specification contains no container");
+        ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the spec does not specify a container");
         ImageReference image;
         if (spec.Image.Length == 0)
         {
-            throw new TaskControllerException("the specification contains no image");
+            throw new TaskControllerException("the spec does not specify an image");
         }
         else if (ImageReference.FindProblem(spec.Image) is { } problem)
         {
@@ -157,16 +157,16 @@ internal static partial class ContainerPlanner
 
         if (health.Retries < 0)
         {
-            throw new TaskControllerException($"the retries of the health check must not be negative, but are {health.Retries}");
+            throw new TaskControllerException($"the health check retry count must not be negative, but is {health.Retries}");
         }
 
         return new HealthcheckConfig
         {
             Test = OrNull(health.Test),
-            Interval = Optional(health.Interval, "the interval of the health check"),
-            Timeout = Optional(health.Timeout, "the timeout of the health check"),
-            StartPeriod = Optional(health.StartPeriod, "the start period of the health check"),
-            StartInterval = Optional(health.StartInterval, "the start interval of the health check"),
+            Interval = Optional(health.Interval, "the health check interval"),
+            Timeout = Optional(health.Timeout, "the health check timeout"),
+            StartPeriod = Optional(health.StartPeriod, "the health check start period"),
+            StartInterval = Optional(health.StartInterval, "the health check start interval"),
             Retries = health.Retries > 0 ? health.Retries : null,
         };
     }
@@ -230,7 +230,7 @@ internal static partial class ContainerPlanner
         {
             if (!targets.Add(target.Length > 1 ? target.TrimEnd('/') : target))
             {
-                throw new TaskControllerException($"two mounts, secrets or configs have the target '{target}'");
+                throw new TaskControllerException($"two mounts, secrets or configs have the same target '{target}'");
             }
         }
 

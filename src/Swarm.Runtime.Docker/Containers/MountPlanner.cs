@@ -62,7 +62,7 @@ internal static class MountPlanner
             if (mount.Source.Contains(':', StringComparison.Ordinal) || mount.Target.Contains(':', StringComparison.Ordinal))
             {
                 throw new TaskControllerException(
-                    $"mount of '{mount.Source}' at '{mount.Target}': a path with a colon needs Docker Engine API 1.25 or newer"
+                    $"mount of '{mount.Source}' at '{mount.Target}': a path with a colon requires Docker Engine API 1.25 or newer"
                 );
             }
 
@@ -84,10 +84,11 @@ internal static class MountPlanner
         bool isAbsolute = source.StartsWith('/') || (source.Length > 2 && source[1] == ':' && source[2] is '\\' or '/');
         string? wrong = mount.Type switch
         {
-            MountType.Bind when !isAbsolute => $"a bind mount needs an absolute host path as source, not '{source}'",
-            MountType.Volume when isAbsolute => $"a volume needs a name as source, not the path '{source}'. Use a bind mount for a path",
-            MountType.Tmpfs when source.Length > 0 => $"a tmpfs mount has no source. Remove '{source}'",
-            MountType.Npipe when source.Length == 0 => "a named pipe needs a source",
+            MountType.Bind when !isAbsolute => $"a bind mount requires an absolute host path as its source, not '{source}'",
+            MountType.Volume when isAbsolute =>
+                $"a volume requires a name as its source, not the path '{source}'. Use a bind mount for a path",
+            MountType.Tmpfs when source.Length > 0 => $"a tmpfs mount cannot have a source. Remove '{source}'",
+            MountType.Npipe when source.Length == 0 => "a named pipe requires a source",
             < MountType.Bind or > MountType.Cluster => $"the type {(int)mount.Type} is unknown",
             _ => WrongOptions(mount),
         };
@@ -183,7 +184,7 @@ internal static class MountPlanner
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw new TaskControllerException($"the options of a tmpfs mount must be a JSON list of lists of strings, not '{json}'", e);
+            throw new TaskControllerException($"tmpfs mount options must be a JSON list of lists of strings, not '{json}'", e);
         }
     }
 

@@ -35,7 +35,7 @@ internal sealed class TaskSockets(Uri engine, string? api)
         {
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                $"the socket {api} does not exist yet. The node tries again."
+                $"the socket {api} does not exist yet. The node will retry."
             );
         }
 

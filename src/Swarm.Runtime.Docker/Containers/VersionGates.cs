@@ -21,13 +21,13 @@ internal static class VersionGates
     public static IReadOnlyList<VersionGate> All { get; } =
     [
         new("an init process (init)", new(1, 25), static t => Of(t).Init is not null),
-        new("labels of a volume", new(1, 25), static t => AnyVolume(t, static o => o.Labels.Count > 0)),
-        new("a volume driver of a mount", new(1, 25), static t => AnyVolume(t, static o => o.DriverConfig is not null)),
-        new("a start period of the health check", new(1, 29), static t =>
+        new("a volume label", new(1, 25), static t => AnyVolume(t, static o => o.Labels.Count > 0)),
+        new("a mount's volume driver", new(1, 25), static t => AnyVolume(t, static o => o.DriverConfig is not null)),
+        new("a health check start period", new(1, 29), static t =>
             Of(t).Healthcheck?.StartPeriod is { } d && d.ToTimeSpan() > default(TimeSpan)
         ),
-        new("a mount of a named pipe", new(1, 32), static t => Of(t).Mounts.Any(static m => m.Type == MountType.Npipe)),
-        new("a published port of protocol SCTP", new(1, 37), static t =>
+        new("a named pipe mount", new(1, 32), static t => Of(t).Mounts.Any(static m => m.Type == MountType.Npipe)),
+        new("a published SCTP port", new(1, 37), static t =>
             HostPorts(t).Any(static p => p.Protocol == PortConfig.Types.Protocol.Sctp)
         ),
         new("a non-recursive bind", new(1, 40), static t => AnyBind(t, static o => o.Nonrecursive)),
@@ -36,12 +36,12 @@ internal static class VersionGates
         ),
         new("a GPU or another device with a driver", new(1, 40), DevicePlanner.NeedsRequests),
         new("a bind mount that creates its source", new(1, 42), static t => AnyBind(t, static o => o.Createmountpoint)),
-        new("a start interval of the health check", new(1, 44), static t =>
+        new("a health check start interval", new(1, 44), static t =>
             Of(t).Healthcheck?.StartInterval is { } d && d.ToTimeSpan() > default(TimeSpan)
         ),
         new("a recursive read-only bind mount", new(1, 44), static t => AnyBind(t, static o => o.Readonlyforcerecursive)),
-        new("a subpath of a volume", new(1, 45), static t => AnyVolume(t, static o => o.Subpath.Length > 0)),
-        new("options of a tmpfs mount", new(1, 46), static t =>
+        new("a volume subpath", new(1, 45), static t => AnyVolume(t, static o => o.Subpath.Length > 0)),
+        new("a tmpfs mount option", new(1, 46), static t =>
             Of(t).Mounts.Any(static m => m.Type == MountType.Tmpfs && m.TmpfsOptions is { } o && MountPlanner.HasOptions(o))
         ),
     ];
@@ -65,7 +65,7 @@ internal static class VersionGates
     }
 
     private static TaskControllerException Rejection(string feature, Version since, Version engine) =>
-        new($"{feature} needs Docker Engine API {since} or newer, but this node uses API {engine}");
+        new($"{feature} requires Docker Engine API {since} or newer, but this node uses API {engine}");
 
     private static ContainerSpec Of(ClusterTask task) => task.Spec.Container;
 

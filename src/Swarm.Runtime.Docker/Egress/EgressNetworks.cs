@@ -181,7 +181,9 @@ internal sealed class EgressNetworks(
             .Range(Random.Shared.Next(EgressLink.Slots), EgressLink.Slots)
             .Select(slot => new EgressLink(slot % EgressLink.Slots, policy))
             .FirstOrDefault(link => !taken.Any(subnet => IpRanges.Overlap(subnet, link.GetSubnet(isIPv6: false))))
-            ?? throw new TaskControllerException("egress policies need a free subnet in 198.19.0.0/17: remove Docker networks that use it");
+            ?? throw new TaskControllerException(
+                "egress policies require a free subnet in 198.19.0.0/17: remove Docker networks that use it"
+            );
     }
 
     private async Task CreateAsync(ClusterTask task, EgressLink link, List<NetworkResponse> all, CancellationToken stop)

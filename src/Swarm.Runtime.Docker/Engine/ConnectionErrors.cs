@@ -8,7 +8,7 @@ namespace Swarm.Runtime.Docker.Engine;
 internal static class ConnectionErrors
 {
     private const string OtherAddress =
-        "To use another address, start swarmd with --engine-addr (in programs: set DockerExecutorOptions.Endpoint)";
+        "To use another address, start swarmd with --engine-addr (or, in code, set DockerExecutorOptions.Endpoint)";
 
     public static string Describe(EngineAddress address, Exception error)
     {
@@ -16,7 +16,7 @@ internal static class ConnectionErrors
 
         // Some engines that require a client certificate close the connection without an error.
         return isClosed && address.Certificates is { } directory && !File.Exists(Path.Combine(directory, "cert.pem"))
-            ? $"{text}. It may require a client certificate, but {directory} contains no cert.pem and key.pem"
+            ? $"{text}. It may require a client certificate, but {directory} does not contain cert.pem and key.pem"
             : text;
     }
 
@@ -69,15 +69,15 @@ internal static class ConnectionErrors
             // .NET reports ENOENT as this error.
             SocketError.AddressNotAvailable when isLocal => $"the socket does not exist. Start the engine. {OtherAddress}",
             SocketError.AccessDenied when isLocal && OperatingSystem.IsWindows() =>
-                "permission to its pipe is denied. Add this user to the group 'docker-users'",
+                "permission denied on its named pipe. Add this user to the 'docker-users' group",
             SocketError.AccessDenied when isLocal =>
-                "permission to its socket is denied. Run this program as root or as a member of the socket's group, usually 'docker'",
+                "permission denied on its socket. Run this process as root or as a member of the socket's group, usually 'docker'",
             SocketError.ConnectionRefused when isLocal =>
-                $"the socket exists, but no program listens on it. Start the engine. {OtherAddress}",
-            SocketError.ConnectionRefused => $"no program listens on this port. Start the engine, and check its port. {OtherAddress}",
+                $"the socket exists, but nothing is listening on it. Start the engine. {OtherAddress}",
+            SocketError.ConnectionRefused => $"nothing is listening on this port. Start the engine and check its port. {OtherAddress}",
             SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"its host name cannot be resolved. {OtherAddress}",
             SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable or SocketError.HostDown =>
-                "its host does not respond",
+                "its host is not responding",
             _ => null,
         };
 }

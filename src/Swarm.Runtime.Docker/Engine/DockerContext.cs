@@ -61,7 +61,7 @@ internal sealed record DockerContext(string Name, string Host, string? Certifica
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or JsonException or InvalidOperationException)
         {
             throw new ArgumentException(
-                $"Docker's file {file} cannot be read: {e.Message.TrimEnd('.')}. Repair it, or set DOCKER_HOST.",
+                $"The Docker configuration file {file} cannot be read: {e.Message.TrimEnd('.')}. Repair it, or set DOCKER_HOST.",
                 e
             );
         }

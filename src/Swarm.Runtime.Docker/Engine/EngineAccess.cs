@@ -44,7 +44,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         if (newest < Oldest)
         {
             throw Rejected(
-                $"Docker Engine {engineVersion} is too old: it has API {newest}, " + $"but API {Oldest} (Docker 1.12) or newer is required"
+                $"Docker Engine {engineVersion} is too old: it supports API {newest}, but API {Oldest} (Docker 1.12) or newer is required"
             );
         }
 
@@ -61,7 +61,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         return chosen > newest || chosen < oldest
             ? throw Rejected(
                 $"Docker Engine {engineVersion} supports API {oldest} to {newest}, "
-                    + $"but {(forced is null ? "this executor supports at most" : "the option ApiVersion requires")} {chosen}"
+                    + $"but {(forced is null ? "this executor supports at most" : "the ApiVersion option requires")} {chosen}"
             )
             : chosen;
     }
@@ -300,7 +300,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             throw CreateUnreachableError(
-                clock.IsCancellationRequested ? $"no response within {limit.TotalSeconds:0} s" : "it does not accept the connection"
+                clock.IsCancellationRequested ? $"no response within {limit.TotalSeconds:0} s" : "it is not accepting connections"
             );
         }
         catch (Exception e) when (IsUnreachable(e))

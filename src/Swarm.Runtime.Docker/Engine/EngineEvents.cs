@@ -168,7 +168,7 @@ internal sealed class EngineEvents(
                 }
             }
 
-            throw access.CreateUnreachableError("its event stream ended");
+            throw access.CreateUnreachableError("its event stream was closed");
         }
         finally
         {

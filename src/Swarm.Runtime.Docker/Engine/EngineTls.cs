@@ -75,8 +75,8 @@ internal sealed class EngineTls : IAuthProvider
             // If the server rejects the client, its TLS alert arrives with the first response.
             if (cause.GetType().Name == "SslException" || (cause.InnerException is null && isTls))
             {
-                return $"the TLS connection failed: {cause.Message}. It may require another client certificate (cert.pem and key.pem), "
-                    + "or it does not use TLS";
+                return $"the TLS connection failed: {cause.Message}. It may require a different client certificate (cert.pem and key.pem), "
+                    + "or it may not use TLS";
             }
         }
 

@@ -7,7 +7,7 @@ namespace Swarm.Runtime.Docker.Engine;
 /// </summary>
 internal sealed class SizedStream(Stream data, long length) : Stream
 {
-    private const string OnlyForward = "This stream can only be read, from its start to its end.";
+    private const string OnlyForward = "This stream can only be read sequentially.";
 
     private long _position;
 

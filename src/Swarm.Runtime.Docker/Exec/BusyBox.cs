@@ -65,7 +65,7 @@ internal sealed class BusyBox(DockerServices services, string nodeId)
         {
             throw new SwarmException(
                 SwarmErrorCode.Unimplemented,
-                "this operation needs BusyBox in the container (see DockerExecutorOptions.ToolsImage), but installing it failed: "
+                "this operation requires BusyBox in the container (see DockerExecutorOptions.ToolsImage), but installing it failed: "
                     + (e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message),
                 e
             );

@@ -17,7 +17,7 @@ internal static class DockerMeter
     private static readonly Histogram<double> PullDuration = Meter.CreateHistogram(
         "swarm.docker.pull.duration",
         "s",
-        "Time that the Docker Engine needed to pull an image",
+        "Duration of a Docker Engine image pull",
         null,
         Durations
     );

@@ -330,13 +330,14 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         {
             string reason = EngineAccess.GetMessage(e);
             string help = EngineTexts.IsPluginMissing(reason, network.Driver)
-                ? ". The engine must run on this machine, and search for plugins in the same folder as this node (/run/docker/plugins)."
+                ? ". The engine must run on this machine and look for plugins in the same directory as this node (/run/docker/plugins)."
                 : "";
             if (EngineTexts.IsPoolOverlap(reason) && EngineNetworkPlanner.FindOverlapping(create, existing).FirstOrDefault() is { } other)
             {
                 help =
                     $". The Docker network {other.Name} already uses {string.Join(", ", EngineNetworkPlanner.GetSubnets(other.IPAM))}. "
-                    + $"Give {network.Name} another subnet, or run 'docker network rm {other.Name}' if that network is no longer needed.";
+                        + $"Give {network.Name} a different subnet, or run 'docker network rm {other.Name}' if that network is no "
+                        + "longer needed.";
             }
 
             throw new TaskControllerException(
@@ -357,7 +358,8 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         if (!IsOnThisMachine(access.Endpoint))
         {
             throw new TaskControllerException(
-                $"the container cannot join the network {network.Name}, because the Docker Engine at {access.Endpoint} runs on another machine. Use an engine on the machine of this node."
+                $"the container cannot join the network {network.Name} because the Docker Engine at {access.Endpoint} runs on another "
+                    + "machine. Use an engine on the same machine as this node."
             );
         }
 
@@ -368,7 +370,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         if (info.Swarm?.LocalNodeState is { } state && SwarmStates.Contains(state, StringComparer.Ordinal))
         {
             throw new TaskControllerException(
-                $"the container cannot join the network {network.Name}, because the Docker Engine is itself in swarm mode. "
+                $"the container cannot join the network {network.Name} because the Docker Engine is itself in swarm mode. "
                     + $"Run 'docker --host {access.Endpoint} swarm leave' on this node."
             );
         }

@@ -46,8 +46,8 @@ internal static class LocalNetworks
             // Copy the settings, because the engine does not allow labels together with ConfigFrom.
             NetworkResponse source = existing.FirstOrDefault(n => n.ConfigOnly && n.Name == spec.Network)
                 ?? throw new TaskControllerException(
-                    $"the Docker Engine of this node has no settings named {spec.Network} for the network {create.Name}. "
-                        + $"Run 'docker network create --config-only {spec.Network}' with the settings of this node."
+                    $"this node's Docker Engine has no config-only network named {spec.Network} for network {create.Name}. "
+                        + $"Run 'docker network create --config-only {spec.Network}' with this node's settings."
                 );
             create.EnableIPv6 = source.EnableIPv6;
             create.Options = source.Options;

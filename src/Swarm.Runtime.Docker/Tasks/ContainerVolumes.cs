@@ -62,8 +62,10 @@ internal static class ContainerVolumes
             string? identity = await FindIdentityAsync(volume, access, stop);
             if (identity is null || VolumeIdentity.Differ(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
             {
-                string next = identity is null ? "Check the disk of the Docker Engine" : "It was deleted, and another one has its name";
-                throw new TaskControllerException($"the volume {volume} with the data of this task no longer exists. {next}")
+                string next = identity is null
+                    ? "Check the Docker Engine's disk"
+                    : "It was deleted, and a different volume now has its name";
+                throw new TaskControllerException($"the volume {volume} that held this task's data no longer exists. {next}")
                 {
                     Reason = StatusReason.DataGone,
                 };

@@ -22,7 +22,7 @@ internal sealed partial class DockerTaskController
                 ContainerInspectResponse? container = await _container.FindAsync(stop);
                 exec = container?.State is { Running: true }
                     ? await DockerExec.StartAsync(new ExecTarget(services, container, _tools), start, stop)
-                    : throw Fatal("does not run");
+                    : throw Fatal("is not running");
             },
             cancellationToken
         );

@@ -215,7 +215,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 // A program that handles SIGTERM may exit with 0, although its work is incomplete.
                 if (IsStandalone && end is not null && _container.WasInterrupted)
                 {
-                    throw new TaskExitException("the Docker Engine restarted, or the container was stopped from outside");
+                    throw new TaskExitException("the Docker Engine restarted, or the container was stopped externally");
                 }
 
                 bool outOfMemory =

@@ -9,7 +9,8 @@ namespace Swarm.Runtime.Docker;
 internal sealed class EngineDisk
 {
     public const string Problem =
-        "the disk of the Docker Engine is full, so this node gets no containers. See 'docker system df' there, and 'swarmctl image prune'";
+        "the Docker Engine's disk is full, so no containers will be scheduled on this node. Check 'docker system df' on the node, "
+            + "and see 'swarmctl image prune'";
 
     private const long MinFreeBytes = 32 * 1024 * 1024;
 

@@ -57,7 +57,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         if (_isDetached)
         {
             Detach();
-            throw new TaskControllerException("the connection to the container was lost before the start");
+            throw new TaskControllerException("the connection to the container was lost before it started");
         }
     }
 

@@ -349,7 +349,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
         return since is null || !await CanReadOthersAsync(stop)
             ? services.Time.GetTimestamp()
-            : throw new TaskControllerException($"the Docker Engine cannot read container {Name}: {_unreadable}", error);
+            : throw new TaskControllerException($"the Docker Engine cannot inspect container {Name}: {_unreadable}", error);
     }
 
     private static bool IsUnreadable(SwarmException error) =>

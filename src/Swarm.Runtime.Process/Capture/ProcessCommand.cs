@@ -32,7 +32,7 @@ internal sealed class ProcessCommand(TaskDirectory directory, TaskRecord record,
         // When a task stops, its commands are killed together with their supervisors.
         return Capture.RunTime is not null
             ? SupervisorReport.KilledExitCode
-            : throw new TaskControllerException("the exit code is unknown, because the machine restarted or the supervisor was killed");
+            : throw new TaskControllerException("the exit code is unknown because the machine restarted or the supervisor was killed");
     }
 
     public async Task KillAsync(CancellationToken cancellationToken = default)

@@ -79,7 +79,7 @@ internal sealed class ExecFiles : IDisposable
         TerminalPath = path;
         if (user is not null && LibC.fchownat(LibC.CurrentDirectory, in LibC.ToCString(path)[0], user.Uid, user.Gid, 0) != 0)
         {
-            throw LibC.Failure($"cannot give the terminal to user {user.Name}");
+            throw LibC.Failure($"cannot change the terminal's owner to user {user.Name}");
         }
 
         _ = LibC.SetTerminalSize(master, (ushort)size.Rows, (ushort)size.Columns);

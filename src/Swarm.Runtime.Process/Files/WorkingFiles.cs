@@ -211,7 +211,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
         Require(status.Kind != FileKind.Link, "the path passes through a symbolic link");
         if (status.Kind != FileKind.Directory)
         {
-            throw new IOException("a part of the path is not a directory", Linux.ENOENT);
+            throw new IOException("a path component is not a directory", Linux.ENOENT);
         }
 
         Require(IsAllowed(status, permissions | UnixFileMode.OtherExecute), "the task's user does not have permission");

@@ -83,7 +83,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
         }
 
         long from = length - options.MaxLogBytes;
-        AppendNotice(from, $"[{from - offset} bytes of output were skipped, because the task wrote faster than the agent could read]");
+        AppendNotice(from, $"[{from - offset} bytes of output were skipped because the task wrote faster than the agent could read]");
         return from;
     }
 
@@ -165,7 +165,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
         if (left > 0)
         {
-            AppendNotice(offset, $"[{left} bytes of output were skipped, because the task wrote faster than the agent could read]");
+            AppendNotice(offset, $"[{left} bytes of output were skipped because the task wrote faster than the agent could read]");
         }
 
         RandomAccess.SetLength(_file, 0);

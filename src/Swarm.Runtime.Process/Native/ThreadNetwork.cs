@@ -26,7 +26,7 @@ internal static class ThreadNetwork
         Check(!ns.IsInvalid && LibC.setns(ns, Linux.CLONE_NEWNET) == 0, $"cannot enter the network namespace {network.Path}");
         Check(
             LibC.unshare(Linux.CLONE_NEWNS) == 0 && LibC.mount("", "/", "none", Linux.MS_SLAVE | Linux.MS_REC, 0) == 0,
-            "cannot create the list of mounts for the task"
+            "cannot create a mount namespace for the task"
         );
 
         // Each task's namespace is a mount in this directory. Detach them, or every task would inherit them all: a million mounts for 1,000

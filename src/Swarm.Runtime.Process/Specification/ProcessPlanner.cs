@@ -44,7 +44,7 @@ internal static partial class ProcessPlanner
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new TaskControllerException("cannot read the specification of the process: it is not a swarm.ext.v1.ProcessSpec", e);
+            throw new TaskControllerException("cannot read the process spec: it is not a swarm.ext.v1.ProcessSpec", e);
         }
 
         throw new TaskControllerException("the payload of a 'process' task must be a swarm.ext.v1.ProcessSpec");
@@ -90,7 +90,7 @@ internal static partial class ProcessPlanner
         bool isDeferred = work is null && spec.Command.Contains('/') && (TaskSettings.IsHeld(task) || TaskSettings.IsStandalone(task));
         string program = isDeferred ? spec.Command : ResolveProgram(spec.Command, directory, work, options, user);
         Resources limits = task.Spec.Resources?.Limits ?? new Resources();
-        Require(limits.MemoryBytes >= 0 && limits.NanoCpus >= 0, "limits of memory and cpu must not be negative");
+        Require(limits.MemoryBytes >= 0 && limits.NanoCpus >= 0, "memory and CPU limits must not be negative");
         return new ProcessPlan(program, [.. spec.Args], [.. spec.Env], directory, user, signal, grace, limits.MemoryBytes, limits.NanoCpus);
     }
 
@@ -104,7 +104,7 @@ internal static partial class ProcessPlanner
             Require(VariableName().IsMatch(name), $"environment variable name '{name}' is invalid: use letters, digits and underscores");
             Require(
                 name is not (TaskIdVariable or TaskDirectoryVariable),
-                $"environment variable {name} is reserved for the executor. Remove it from the specification."
+                $"environment variable {name} is reserved for the executor. Remove it from the spec."
             );
         }
     }
@@ -126,7 +126,7 @@ internal static partial class ProcessPlanner
         {
             Require(
                 user.Uid == LibC.geteuid() && user.Gid == LibC.getegid(),
-                $"cannot run as user {user.Name}, because the agent of this node does not run as root"
+                $"cannot run as user {user.Name} because this node's agent is not running as root"
             );
             return null;
         }
@@ -149,7 +149,7 @@ internal static partial class ProcessPlanner
 
     private static string ResolveProgram(string command, string? directory, string? work, ProcessExecutorOptions options, UserAccount? user)
     {
-        Require(command.Length > 0, "the specification contains no command");
+        Require(command.Length > 0, "the spec does not specify a command");
         if (command.IndexOf('/') > 0 && directory is null && work is not null)
         {
             // Keep the path relative, because the user may not be able to traverse the parent directories.
@@ -221,8 +221,9 @@ internal static partial class ProcessPlanner
         if (user is not null && FindInaccessiblePart(user, directory) is { } closed)
         {
             throw new TaskControllerException(
-                $"user {user.Name} cannot access {directory}: no permission for {closed}. Give this permission, or set another user: for the "
-                    + "service with 'swarmctl service update SERVICE --user USER', or for all tasks of this node with 'swarmd --process-user USER' "
+                $"user {user.Name} cannot access {directory}: permission denied on {closed}. Grant access, or set a different user: "
+                    + "for the service with 'swarmctl service update SERVICE --user USER', "
+                    + "or for all tasks of this node with 'swarmd --process-user USER' "
                     + $"(in C#: {nameof(ProcessExecutorOptions)}.{nameof(ProcessExecutorOptions.DefaultUser)})."
             );
         }

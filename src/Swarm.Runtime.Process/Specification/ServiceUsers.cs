@@ -67,8 +67,8 @@ internal sealed class ServiceUsers
         const int maxAttempts = 1000;
         UserRange range = _range
             ?? throw new TaskControllerException(
-                $"the user namespace of this node has no user ids from {s_small.First} to {s_small.First + s_small.Count - 1}. Add them, or set "
-                    + "a user for all tasks of this node with 'swarmd --process-user USER'"
+                $"this node's user namespace has no user IDs from {s_small.First} to {s_small.First + s_small.Count - 1}. Add them, "
+                    + "or set a user for all tasks of this node with 'swarmd --process-user USER'"
             );
 
         // A standalone task gets a dedicated user.
@@ -85,7 +85,7 @@ internal sealed class ServiceUsers
                 user = IsFree(next) ? new ServiceUser(next, service) : null;
             }
 
-            ServiceUser assigned = user ?? throw new TaskControllerException("this node has no free user id for the task");
+            ServiceUser assigned = user ?? throw new TaskControllerException("this node has no free user ID for the task");
             _tasks[task.Id] = assigned;
             return assigned;
         }
@@ -111,8 +111,8 @@ internal sealed class ServiceUsers
             if (owners.Length > 1)
             {
                 throw new TaskControllerException(
-                    "the cluster volumes of the task belong to different users. Set a user that can access all of them: 'swarmctl service update "
-                        + "SERVICE --user USER'"
+                    "the task's cluster volumes belong to different users. Set a user that can access all of them: "
+                        + "'swarmctl service update SERVICE --user USER'"
                 );
             }
 

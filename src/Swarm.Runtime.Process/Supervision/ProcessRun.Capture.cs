@@ -50,7 +50,9 @@ internal sealed partial class ProcessRun
             }
             else if (State is RunState.Running or RunState.Ended)
             {
-                throw new TaskControllerException($"the output of task {TaskId} is unavailable, because it was not attached at its start");
+                throw new TaskControllerException(
+                    $"the output of task {TaskId} is unavailable because it was not attached when the task started"
+                );
             }
         }
     }

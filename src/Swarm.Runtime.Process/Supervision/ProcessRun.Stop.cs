@@ -33,7 +33,7 @@ internal sealed partial class ProcessRun
         {
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                $"the command of task {TaskId} has ended, but its supervisor {record.SupervisorPid} still runs"
+                $"the command of task {TaskId} has exited, but its supervisor {record.SupervisorPid} is still running"
             );
         }
     }

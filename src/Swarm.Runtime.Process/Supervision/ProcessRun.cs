@@ -234,7 +234,7 @@ internal sealed partial class ProcessRun : IDisposable
         {
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                $"the record of task {TaskId} is damaged. Its processes continue until the task must stop"
+                $"the record of task {TaskId} is corrupt. Its processes will keep running until the task is stopped"
             );
         }
 
@@ -272,7 +272,7 @@ internal sealed partial class ProcessRun : IDisposable
         {
             TaskExitException.UnknownExitCode => new TaskExitException(
                 code,
-                "task: the exit code is unknown, because the machine was restarted or the supervisor was killed"
+                "task: the exit code is unknown because the machine restarted or the supervisor was killed"
             ),
             > signalBase => new TaskExitException(code, $"task: non-zero exit ({code}, signal {StopSignal.NameOf(code - signalBase)})"),
             _ => new TaskExitException(code, $"task: non-zero exit ({code}){error}"),
@@ -324,7 +324,7 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 
-    private TaskRecord RequireRunning() => IsRunning ? _record! : throw new TaskControllerException($"task {TaskId} does not run");
+    private TaskRecord RequireRunning() => IsRunning ? _record! : throw new TaskControllerException($"task {TaskId} is not running");
 
     private TaskRecord RequirePrepared()
     {
@@ -339,7 +339,7 @@ internal sealed partial class ProcessRun : IDisposable
         {
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
-                $"cannot read the state of task {TaskId}, which may run: {error.Message}",
+                $"cannot read the state of task {TaskId}, which may still be running: {error.Message}",
                 error
             );
         }

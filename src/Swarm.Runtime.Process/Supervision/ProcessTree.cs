@@ -82,7 +82,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
             {
                 throw new TaskControllerException(
                     TaskControllerErrorKind.Temporary,
-                    $"processes still run after they were killed: {string.Join(' ', living.Select(static process => process.Pid))}"
+                    $"processes are still running after being killed: {string.Join(' ', living.Select(static process => process.Pid))}"
                 );
             }
 

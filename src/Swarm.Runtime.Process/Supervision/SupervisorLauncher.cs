@@ -84,7 +84,7 @@ internal static class SupervisorLauncher
 
             // The agent never restarts additional commands or held tasks after a reboot, so their records need no flush.
             record.Save(state.Record, flushToDisk: command is null && !TaskSettings.IsHeld(task));
-            onStarted(record, ProcessWatcher.OpenProcess(pid) ?? throw new IOException("the supervisor ended before the command started"));
+            onStarted(record, ProcessWatcher.OpenProcess(pid) ?? throw new IOException("the supervisor exited before the command started"));
         }
         catch
         {

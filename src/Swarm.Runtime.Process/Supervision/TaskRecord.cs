@@ -76,7 +76,7 @@ internal sealed record TaskRecord
         }
         catch (JsonException e)
         {
-            throw new InvalidDataException($"{path} is damaged: {e.Message}", e);
+            throw new InvalidDataException($"{path} is corrupt: {e.Message}", e);
         }
     }
 

@@ -79,7 +79,7 @@ public sealed class InProcessExecutor : ExecutorBase
         {
             if (!_work.TryAdd(name, new InProcessWork(work, runningWhenHealthy)))
             {
-                throw new ArgumentException($"Work named '{name}' is already registered. Use another name.", nameof(name));
+                throw new ArgumentException($"Work named '{name}' is already registered. Use a different name.", nameof(name));
             }
         }
 
@@ -227,12 +227,12 @@ internal static class InProcessMetrics
     public static readonly UpDownCounter<long> Running = Meter.CreateUpDownCounter<long>(
         "swarm.inproc.tasks.running",
         "{task}",
-        "Tasks whose work runs"
+        "Number of running in-process tasks"
     );
 
     public static readonly Counter<long> Ended = Meter.CreateCounter<long>(
         "swarm.inproc.tasks.ended",
         "{task}",
-        "Tasks whose work has ended"
+        "Number of finished in-process tasks"
     );
 }

@@ -52,9 +52,9 @@ public sealed class InProcessExecutorOptions
     {
         Check(StopGracePeriod >= TimeSpan.Zero, nameof(StopGracePeriod), "must not be negative");
         Check(!string.IsNullOrWhiteSpace(ConfigurationSection), nameof(ConfigurationSection), "must not be empty");
-        Check(MaxLogLines is >= 1 and <= 1_000_000, nameof(MaxLogLines), "must be from 1 to 1000000");
-        Check(MaxLogLineBytes is >= 16 and <= 1_048_576, nameof(MaxLogLineBytes), "must be from 16 to 1048576");
-        Check(MaxPorts is >= 1 and <= 1000, nameof(MaxPorts), "must be from 1 to 1000");
+        Check(MaxLogLines is >= 1 and <= 1_000_000, nameof(MaxLogLines), "must be between 1 and 1000000");
+        Check(MaxLogLineBytes is >= 16 and <= 1_048_576, nameof(MaxLogLineBytes), "must be between 16 and 1048576");
+        Check(MaxPorts is >= 1 and <= 1000, nameof(MaxPorts), "must be between 1 and 1000");
         Check(NanoCpus >= 0, nameof(NanoCpus), "must not be negative");
         Check(MemoryBytes >= 0, nameof(MemoryBytes), "must not be negative");
     }

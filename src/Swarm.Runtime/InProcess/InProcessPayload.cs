@@ -24,7 +24,7 @@ internal static class InProcessPayload
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw new TaskControllerException("cannot read the specification of the work: it is not a swarm.ext.v1.InProcessSpec", e);
+            throw new TaskControllerException("cannot read the work spec: it is not a swarm.ext.v1.InProcessSpec", e);
         }
 
         if (spec is null)
@@ -34,7 +34,9 @@ internal static class InProcessPayload
 
         return IsValidGracePeriod(spec.StopGracePeriod)
             ? spec
-            : throw new TaskControllerException($"the stop grace period of an 'inproc' task must be from 0 to {MaxGrace.TotalSeconds:0} s");
+            : throw new TaskControllerException(
+                $"the stop grace period of an 'inproc' task must be between 0 and {MaxGrace.TotalSeconds:0} s"
+            );
     }
 
     /// <summary>Reads the specification. Returns null if <see cref="Read"/> would throw.</summary>

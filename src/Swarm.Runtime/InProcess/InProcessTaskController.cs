@@ -90,7 +90,7 @@ internal sealed class InProcessTaskController(
         {
             string name = InProcessPayload.TryRead(_task)?.Name ?? "";
             throw new TaskControllerException(
-                $"the work '{name}' did not end within {run.GracePeriod.TotalSeconds:0.###} s after the stop request. "
+                $"the work '{name}' did not stop within {run.GracePeriod.TotalSeconds:0.###} s of the stop request. "
                     + "Code inside the host process cannot be killed, so it must observe its cancellation token."
             );
         }
@@ -121,8 +121,7 @@ internal sealed class InProcessTaskController(
     private InProcessWork Find(InProcessSpec spec) =>
         executor.FindWork(spec.Name)
         ?? throw new TaskControllerException(
-            $"no work named '{spec.Name}' is registered in the program that runs this node. "
-                + "Call InProcessExecutor.Register with this name."
+            $"no work named '{spec.Name}' is registered in this node's application. Call InProcessExecutor.Register with this name."
         );
 
     // Count forces every secret and config lookup, which throws if one is missing.

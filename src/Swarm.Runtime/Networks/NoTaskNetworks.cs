@@ -40,7 +40,7 @@ public sealed class NoTaskNetworks : ITaskNetworks
         if (task.Networks.FirstOrDefault(static n => n.Addresses.Count > 0) is { } attachment)
         {
             throw new TaskControllerException(
-                $"this node cannot connect tasks to the network {attachment.Network?.Spec?.Annotations?.Name}. Enable the networks of the node."
+                $"this node cannot connect tasks to network {attachment.Network?.Spec?.Annotations?.Name}. Enable networking on the node."
             );
         }
     }

@@ -30,8 +30,8 @@ internal sealed class NetworkReachFilter : IFilterPlugin
             if (!node.Networks.CanReach(id, node.Reach))
             {
                 return node.Reach == NetworkReach.DockerEngines
-                    ? $"the tasks of network {name} do not run on Docker's workers"
-                    : $"the tasks of network {name} run on Docker's workers";
+                    ? $"tasks on network {name} do not run on Docker workers"
+                    : $"tasks on network {name} run on Docker workers";
             }
         }
 

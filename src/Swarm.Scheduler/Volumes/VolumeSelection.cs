@@ -32,12 +32,12 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
         string name = volume.Spec?.Annotations?.Name ?? volume.Id;
         if (volume.PendingDelete)
         {
-            return $"volume {name} will be removed";
+            return $"volume {name} is being removed";
         }
 
         if (!volume.IsCreated())
         {
-            return $"volume {name} is not created yet";
+            return $"volume {name} has not been created yet";
         }
 
         if (volume.Spec?.Availability == Availability.Drain)
@@ -68,7 +68,7 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
             Sharing.None when users.Count > 0 || isOwn => $"volume {name} is in use by another task",
             Sharing.ReadOnly when !isReader => $"volume {name} is read-only",
             Sharing.OneWriter when !isReader && (users.Any(static u => !u.IsReader) || (isOwn && _own[volume.Id].IsWriter)) =>
-                $"another task writes to volume {name}",
+                $"another task is writing to volume {name}",
             _ => null,
         };
     }
@@ -89,7 +89,7 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
 
         if (info.MaxVolumesPerNode > 0 && CountOthers(volume, plugin) >= info.MaxVolumesPerNode)
         {
-            return $"plugin {plugin} has its maximum number of volumes";
+            return $"plugin {plugin} has reached its volume limit";
         }
 
         return null;

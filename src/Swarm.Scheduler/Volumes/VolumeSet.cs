@@ -166,7 +166,7 @@ internal sealed class VolumeSet
         }
         else
         {
-            reason = $"no volume has the group {group}";
+            reason = $"group {group} has no volumes";
         }
 
         return best;

@@ -90,7 +90,8 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 catch (HttpRequestException e) when (IsBrokenConnection(e))
                 {
                     string message =
-                        $"the connection to the owner of {claimId} broke. It may have handled the request: repeat it only if it is idempotent";
+                        $"the connection to the owner of {claimId} was lost. "
+                            + "The owner may have handled the request, so retry only if it is idempotent";
                     throw new HttpRequestException(e.HttpRequestError, message, e);
                 }
                 finally
@@ -112,7 +113,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
 
             response.Dispose();
             throw new HttpRequestException(
-                $"the key does not run at {request.RequestUri?.Authority}: it is starting or stopping, or its work has returned",
+                $"the key is not running at {request.RequestUri?.Authority}: it is starting or stopping, or its work has returned",
                 null,
                 HttpStatusCode.MisdirectedRequest
             );

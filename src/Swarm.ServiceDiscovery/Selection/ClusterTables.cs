@@ -57,7 +57,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     public string? TakeProblem(string serviceId, EndpointQuery query, bool hasEndpoints)
     {
         const string HowToReport =
-            "C# code calls InProcessTaskContext.ReportPort, a process writes SWARM_PORTS_FILE, a container publishes its port";
+            "C# code must call InProcessTaskContext.ReportPort, a process must write SWARM_PORTS_FILE, "
+                + "and a container must publish its port";
         if (hasEndpoints && _reportedPorts.TryGetValue(serviceId, out string? port) && port == query.Port)
         {
             _reportedPorts.Remove(serviceId);
@@ -70,10 +71,11 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
 
         if (_tasksOfServices.ContainsKey(serviceId))
         {
-            return $"its tasks run, but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}";
+            return $"its tasks are running but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}";
         }
 
-        return $"no task runs yet. Try again later, or run 'swarmctl service why {query.Service}'. Each task also needs a port: {HowToReport}";
+        return $"no task is running yet. Try again later, or run 'swarmctl service why {query.Service}'. Each task also needs a port: "
+            + $"{HowToReport}";
     }
 
     /// <summary>Adds or replaces an object.</summary>

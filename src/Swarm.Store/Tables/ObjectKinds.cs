@@ -52,6 +52,6 @@ public static class ObjectKinds
         private static readonly ObjectKind Found = Find(typeof(T));
 
         public static ObjectKind Kind =>
-            Found >= 0 ? Found : throw new ArgumentException($"{typeof(T).Name} is not one of the ten kinds of stored objects.");
+            Found >= 0 ? Found : throw new ArgumentException($"{typeof(T).Name} is not one of the ten stored object kinds.");
     }
 }

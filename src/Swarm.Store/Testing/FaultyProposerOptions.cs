@@ -28,7 +28,7 @@ internal sealed class FaultyProposerOptions
         if (FaultyTerms < 0 || MaxProposalsPerFaultyTerm < 1 || MaxDelay < TimeSpan.Zero)
         {
             throw new ArgumentException(
-                "FaultyProposerOptions: FaultyTerms and MaxDelay must not be negative, MaxProposalsPerFaultyTerm must be at least 1."
+                "FaultyProposerOptions: FaultyTerms and MaxDelay must not be negative, and MaxProposalsPerFaultyTerm must be at least 1."
             );
         }
     }

@@ -144,7 +144,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
         ArgumentNullException.ThrowIfNull(update);
         if (!_running)
         {
-            throw new InvalidOperationException("A controller can write only while Reconcile runs.");
+            throw new InvalidOperationException("A controller can write only while Reconcile is running.");
         }
 
         if (_budgetExhausted || _writes >= _session.Options.MaxWritesPerController || _session.AddedBytes - _bytesAtStart >= MaxBytesPerRun)
@@ -194,7 +194,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
             _skipped[(subject.Kind, subject.Id)] = version;
             _session.ReportError(
-                $"controller {Name} cannot process {subject.Kind} {subject.Id} and skips it until it changes: {error.Message}",
+                $"controller {Name} failed to process {subject.Kind} {subject.Id} and will skip it until it changes: {error.Message}",
                 error
             );
         }

@@ -77,7 +77,7 @@ public static class EntryActions
             StoreAction.TargetOneofCase.Volume => action.Volume,
             _ => throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "unknown store action: this version does not support the kind of its object"
+                "unknown store action: this version does not support its object kind"
             ),
         };
 

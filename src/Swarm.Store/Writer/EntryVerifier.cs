@@ -16,7 +16,7 @@ internal static class EntryVerifier
         byte[] bytes = request.ToByteArray();
         if (bytes.Length > maxBytes)
         {
-            throw new StoreInvariantException($"The entry has {bytes.Length} bytes, but the limit is {maxBytes} bytes.");
+            throw new StoreInvariantException($"The entry is {bytes.Length} bytes, which exceeds the limit of {maxBytes} bytes.");
         }
 
         StoreRoot follower = EntryApplier.Apply(before, InternalRaftRequest.Parser.ParseFrom(bytes), out _, out string? error);
@@ -27,7 +27,7 @@ internal static class EntryVerifier
 
         if (Difference(follower, after) is { } difference)
         {
-            throw new StoreInvariantException($"A follower would get another state: {difference}");
+            throw new StoreInvariantException($"A follower would end up with a different state: {difference}");
         }
     }
 

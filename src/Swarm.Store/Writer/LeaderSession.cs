@@ -176,7 +176,8 @@ internal sealed class LeaderSession
                 _head.RollBackUpdate();
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"the change has {bytes} bytes, but a log entry can have only {Options.MaxEntryBytes} bytes; make the change smaller"
+                    $"the change is {bytes} bytes, which exceeds the log entry limit of {Options.MaxEntryBytes} bytes; make the change "
+                        + "smaller"
                 );
             }
 

@@ -76,7 +76,7 @@ internal sealed class WriterCommand<T>(
 internal readonly record struct PendingReply(WriterCommand Command, Exception? Rejection, bool HasWrites)
 {
     public static SwarmException NotLeader() =>
-        new(SwarmErrorCode.NotLeader, "this manager is not the leader and has changed nothing; try again");
+        new(SwarmErrorCode.NotLeader, "this manager is not the leader, so nothing was changed; try again");
 
     /// <summary>Creates the reply after the entry has committed.</summary>
     public WriterOutput OnCommitted(StoreView committed) =>
@@ -91,7 +91,7 @@ internal readonly record struct PendingReply(WriterCommand Command, Exception? R
             proposed && HasWrites
                 ? new SwarmException(
                     SwarmErrorCode.OutcomeUnknown,
-                    "leadership ended while the change was in flight; check whether the change was applied before you try again"
+                    "leadership was lost while the change was in flight; check whether the change was applied before retrying"
                 )
                 : NotLeader()
         );

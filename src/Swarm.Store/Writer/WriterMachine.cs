@@ -77,7 +77,7 @@ internal sealed class WriterMachine
         {
             Reject(
                 command,
-                new(SwarmErrorCode.ResourceExhausted, $"the writer's queue is full with {_queue.Count} commands; try again later")
+                new(SwarmErrorCode.ResourceExhausted, $"the writer queue is full ({_queue.Count} commands); try again later")
             );
         }
         else
@@ -265,7 +265,7 @@ internal sealed class WriterMachine
             if (error is not null)
             {
                 _counters.EntriesRejected++;
-                ReportError($"entry {index} of the log has no effect on any manager: {error}", null);
+                ReportError($"log entry {index} has no effect on any manager: {error}", null);
             }
         }
 

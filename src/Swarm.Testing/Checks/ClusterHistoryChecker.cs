@@ -92,7 +92,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         );
         Require(
             response.Equals(committed),
-            $"a response contained service {response.Id} at version {version} with a different content than the committed service"
+            $"a response contained service {response.Id} at version {version} with content that differs from the committed service"
         );
     }
 
@@ -103,7 +103,7 @@ public sealed class ClusterHistoryChecker : IDisposable
     {
         ArgumentNullException.ThrowIfNull(writer);
         Check();
-        Require(writer.Committed.Index >= _index, $"index {_index} was committed, but the log ends at {writer.Committed.Index} now");
+        Require(writer.Committed.Index >= _index, $"index {_index} was committed, but the log now ends at {writer.Committed.Index}");
         _feed.Dispose();
         _feed = Subscribe(writer);
     }
@@ -263,13 +263,14 @@ public sealed class ClusterHistoryChecker : IDisposable
             int onNode = item.View.TasksByServiceAndNode(task.ServiceId, task.NodeId).Count(t => t.Slot == 0 && ShouldRunWith(task, t));
             Require(
                 onNode <= max,
-                $"index {item.Index}: node {task.NodeId} has {onNode} tasks of the global service {task.ServiceId} that should run"
+                $"index {item.Index}: node {task.NodeId} has {onNode} tasks of global service {task.ServiceId} that should be running"
             );
             return;
         }
 
         int inSlot = item.View.TasksBySlot(task.ServiceId, task.Slot).Count(t => ShouldRunWith(task, t) && !WasDrained(t.Id));
-        Require(inSlot <= max, $"index {item.Index}: slot {task.Slot} of service {task.ServiceId} has {inSlot} tasks that should run");
+        Require(inSlot <= max,
+            $"index {item.Index}: slot {task.Slot} of service {task.ServiceId} has {inSlot} tasks that should be running");
     }
 
     // A replacement whose desired state is READY is still waiting for the old task to stop.
@@ -285,7 +286,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         if (NodeReservations.AreHeldBy(after) && (before is null || !NodeReservations.AreHeldBy(before)))
         {
             string? excess = NodeReservations.FindExcess(item.View, after.NodeId);
-            Require(excess is null, $"index {item.Index}: node {after.NodeId} got task {after.Id}, but {excess}");
+            Require(excess is null, $"index {item.Index}: node {after.NodeId} was assigned task {after.Id}, but {excess}");
         }
     }
 }

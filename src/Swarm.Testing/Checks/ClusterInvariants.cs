@@ -36,7 +36,7 @@ public static class ClusterInvariants
             {
                 if (!ServiceCompletion.HasRunEnded(service, state))
                 {
-                    return $"the run of batch job {service.Spec.Annotations.Name} has not ended";
+                    return $"the run of batch job {service.Spec.Annotations.Name} has not finished";
                 }
 
                 continue;
@@ -58,7 +58,7 @@ public static class ClusterInvariants
 
             if (service.Spec.Replicated is not null && running.Select(t => t.Slot).Distinct().Count() != expected)
             {
-                return $"service {service.Spec.Annotations.Name} runs two tasks in one slot";
+                return $"service {service.Spec.Annotations.Name} is running two tasks in one slot";
             }
 
             desired += TestWorkload.IsRunBy(service) ? expected : 0;
@@ -81,11 +81,11 @@ public static class ClusterInvariants
         ];
         if (real.Length != desired)
         {
-            return $"{real.Length} tasks really run, but {desired} should run";
+            return $"{real.Length} tasks are actually running, but {desired} should be";
         }
 
         RunningTask? unexpected = Array.Find(real, r => state.Get<ClusterTask>(r.TaskId) is not { DesiredState: TaskState.Running });
-        return unexpected is null ? null : $"task {unexpected.TaskId} runs on {unexpected.Node} but should not run";
+        return unexpected is null ? null : $"task {unexpected.TaskId} is running on {unexpected.Node} but should not be";
     }
 
     /// <summary>

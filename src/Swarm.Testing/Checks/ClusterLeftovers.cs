@@ -82,7 +82,7 @@ public static class ClusterLeftovers
             int stopped = slot.Count(static t => t.DesiredState > TaskState.Running && HasStopped(t));
             if ((ulong)slot.Count() > keep && stopped > 1)
             {
-                return $"slot {slot.Key} of service {service.Spec.Annotations?.Name} has {slot.Count()} tasks, but keeps only {keep}";
+                return $"slot {slot.Key} of service {service.Spec.Annotations?.Name} has {slot.Count()} tasks, but should keep only {keep}";
             }
         }
 
@@ -95,7 +95,8 @@ public static class ClusterLeftovers
         ClusterTask? old = tasks.FirstOrDefault(t => t.GetRun() + runs <= batchJob.GetRun() && HasStopped(t));
         return old is null
             ? null
-            : $"batch job {batchJob.Spec.Annotations?.Name} has a task of run {old.GetRun()}, but keeps only {runs} runs until run {batchJob.GetRun()}";
+            : $"batch job {batchJob.Spec.Annotations?.Name} has a task from run {old.GetRun()}, "
+                + $"but should keep only {runs} runs up to run {batchJob.GetRun()}";
     }
 
     private static string? FindOldSpec(IStoreReader state)
@@ -107,12 +108,12 @@ public static class ClusterLeftovers
         {
             if (state.Get<Service>(revisions.Key) is null)
             {
-                return $"service {revisions.Key} was removed, but {revisions.Count()} of its earlier specs are left";
+                return $"service {revisions.Key} was removed, but {revisions.Count()} of its earlier specs remain";
             }
 
             if (revisions.Count() > MaxRevisions)
             {
-                return $"service {revisions.Key} has {revisions.Count()} specs in its history, but keeps only {MaxRevisions}";
+                return $"service {revisions.Key} has {revisions.Count()} specs in its history, but should keep only {MaxRevisions}";
             }
         }
 

@@ -36,7 +36,7 @@ public sealed class ConformanceCase
         catch (ConformanceException e)
         {
             await bench.TryCloseAsync();
-            throw new ConformanceException($"{Name}: {e.Message}\nThe rule: {Description}", e.InnerException);
+            throw new ConformanceException($"{Name}: {e.Message}\nRequirement: {Description}", e.InnerException);
         }
         catch
         {

@@ -78,9 +78,9 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
             catch (TimeoutException e)
             {
                 throw new TimeoutException(
-                    $"The cluster was not idle within {IdleTimeout.TotalMinutes} min of real time. The work of a mailbox is blocked, threw "
-                        + "an exception, or never ends. The mailboxes with the most work items since the last idle moment: "
-                        + $"{mailboxes.DescribeWork()}.",
+                    $"The cluster did not become idle within {IdleTimeout.TotalMinutes} min of real time. "
+                        + "A mailbox work item is blocked, threw an exception, or never completes. "
+                        + $"Busiest mailboxes since the cluster was last idle: {mailboxes.DescribeWork()}.",
                     e
                 );
             }

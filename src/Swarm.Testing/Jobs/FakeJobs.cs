@@ -15,7 +15,7 @@ namespace Swarm.Testing;
 public sealed class FakeJobs
 {
     internal const string NeedsCluster =
-        "this test has fake jobs and no node. To use more than enqueues, batches and changes of schedules, use a TestCluster";
+        "this test uses fake jobs and has no node. For anything other than enqueuing, batches and schedule changes, use a TestCluster";
 
     private readonly IServiceProvider _services;
     private readonly List<ClaimCommand> _commands = [];
@@ -233,7 +233,7 @@ public sealed class FakeJobs
                             .Any(job => ClaimIds.Of(job) == command.Enqueue.Batch):
                         throw new Core.SwarmException(
                             Core.SwarmErrorCode.FailedPrecondition,
-                            "the batch has ended, so it accepts no more jobs"
+                            "the batch has finished and accepts no more jobs"
                         );
                     case ClaimAction.SetSchedule
                     or ClaimAction.RemoveSchedule when jobs.Pipeline.CreateScheduledJob(command.ScheduleId) is not null:
@@ -264,7 +264,7 @@ public sealed class FakeJobs
                     case ClaimAction.CancelBatch:
                         return Task.FromResult(new ClaimResult { Change = jobs.CancelBatch(ClaimIds.Of(command)) });
                     default:
-                        throw new InvalidOperationException($"The call cannot work, because {NeedsCluster}.");
+                        throw new InvalidOperationException($"This call is not supported because {NeedsCluster}.");
                 }
             }
 

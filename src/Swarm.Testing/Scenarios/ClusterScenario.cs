@@ -328,7 +328,7 @@ public sealed class ClusterScenario
         _services.RemoveAt(index);
         if (_cluster.State.Get<Service>(id) is not null)
         {
-            throw new InvalidOperationException($"service {id} still exists after the response to its removal");
+            throw new InvalidOperationException($"service {id} still exists after its removal was acknowledged");
         }
 
         CreateService(old.Spec.Replicated is { } replicated ? replicated.Replicas : null);

@@ -53,7 +53,7 @@ public sealed class NetworkCheckExecutorTests
         // A cable accepts up to 4 bytes more than the MTU, and the search is not exact.
         int size = int.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture);
         Assert.InRange(size, 1390, 1404);
-        Assert.EndsWith($"packets of more than {size} bytes are lost", result, StringComparison.Ordinal);
+        Assert.EndsWith($"packets larger than {size} bytes are dropped", result, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class NetworkCheckExecutorTests
         await controller.StartAsync(Cancel);
         TaskExitException error = await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel));
 
-        Assert.Contains("cannot connect tasks to the network front", error.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot connect tasks to network front", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -110,7 +110,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
 
         var join = new PluginRequest { EndpointId = "aaaaaaaaaaaa1" };
         PluginResponse? response = await _plugin.HandleAsync("NetworkDriver.Join", join, new CancellationToken(canceled: true));
-        Assert.Equal("the Docker Engine or this node has ended the request", response?.Err);
+        Assert.Equal("the request was canceled by the Docker Engine or this node", response?.Err);
     }
 
     [Fact]
@@ -178,7 +178,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         string address = await RequestAddressAsync("10.0.1.5");
         JsonObject rejected = await CreateEndpointAsync("bbbbbbbbbbbb1", address);
 
-        Assert.Contains("the address 10.0.1.5 belongs to task task1", (string?)rejected["Err"], StringComparison.Ordinal);
+        Assert.Contains("address 10.0.1.5 is in use by task task1", (string?)rejected["Err"], StringComparison.Ordinal);
         Assert.Equal("aaaaaaaaaaaa1", Assert.Single(_host.Links).Key);
         Assert.Equal("aaaaaaaaaaaa1", Assert.Single(_plugin.Endpoints));
     }
@@ -199,7 +199,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         _host.Disconnect();
 
         JsonObject response = await CallAsync("IpamDriver.RequestAddress", """{"PoolID":"net1/10.0.1.0/24","Address":""}""");
-        Assert.Contains("no manager of the cluster responds", (string?)response["Error"], StringComparison.Ordinal);
+        Assert.Contains("no manager is responding", (string?)response["Error"], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -248,7 +248,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         Assert.False(File.Exists(file));
         await CreateNetworkAsync();
         JsonNode description = JsonNode.Parse(await File.ReadAllTextAsync(file, Cancel))!;
-        Assert.Equal(": the node with the driver swarm-n1 does not run. Start swarmd", (string?)description["Addr"]);
+        Assert.Equal(": the node with the driver swarm-n1 is not running. Start swarmd", (string?)description["Addr"]);
 
         File.Delete(file);
         await RestartAsync();
@@ -295,7 +295,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
             second.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel)
         );
-        Assert.Contains("another node uses it. Use another path for the state directory.", error.Message, StringComparison.Ordinal);
+        Assert.Contains("it is in use by another node. Use a different state directory.", error.Message, StringComparison.Ordinal);
     }
 
     private static ClusterTask TaskOf(string id, string address) =>

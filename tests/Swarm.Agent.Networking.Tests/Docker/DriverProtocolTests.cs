@@ -114,7 +114,7 @@ public class DriverProtocolTests
         CreateNetwork();
         _state.Endpoints["bbbbbbbbbbbb"] = new DriverEndpoint("net1", ["fd00::5"], "task1", IsAttachment: false);
 
-        Assert.Contains("fd00::5 belongs to task task1", CreateEndpoint(task: task, ipv6: "fd00::5/64"), StringComparison.Ordinal);
+        Assert.Contains("fd00::5 is in use by task task1", CreateEndpoint(task: task, ipv6: "fd00::5/64"), StringComparison.Ordinal);
         Assert.Equal("bbbbbbbbbbbb", Assert.Single(_state.Endpoints).Key);
     }
 

@@ -165,9 +165,9 @@ public sealed class HostPartsTests
 
     /// <summary>Error 95: a kernel without VXLAN does not support the link. Error 1: the program has no permission.</summary>
     [Theory]
-    [InlineData(95, true, "the kernel has no network namespaces or no VXLAN (cannot add the link trial: ", "'modprobe vxlan' enables it.")]
-    [InlineData(1, true, "the program has no permission to change networks.", "capabilities NET_ADMIN and SYS_ADMIN.")]
-    [InlineData(1, false, "the program does not run as root.", "Start it as root.")]
+    [InlineData(95, true, "the kernel lacks support for network namespaces or VXLAN (cannot add the link trial: ", "'modprobe vxlan' enables it.")]
+    [InlineData(1, true, "the process is not permitted to configure networks.", "NET_ADMIN and SYS_ADMIN capabilities.")]
+    [InlineData(1, false, "the process is not running as root.", "Start it as root.")]
     public void MachineWithoutNetworks_HasOneClearReason(int errno, bool isRoot, string reason, string advice)
     {
         string text = HostSupport.Explain(new NetlinkException(errno, "add the link", "trial"), isRoot);

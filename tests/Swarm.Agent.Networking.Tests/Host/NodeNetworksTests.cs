@@ -115,7 +115,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         await reported.Task.WaitAsync(TestLimits.Hang);
         NodeDescription description = await _hosts.First.Networks.DescribeAsync();
         Assert.StartsWith(
-            "another program uses it",
+            "it is in use by another process",
             description.Engine.Labels[UnpublishedPorts.LabelOf(30000, "tcp")],
             StringComparison.Ordinal
         );
@@ -408,7 +408,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         Assert.Equal(["bridge", "host", "overlay"], await DriversAsync(_hosts.First.Networks));
         Assert.Null(await second.CreateNamespaceAsync(TaskObject(1)));
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => second.CreateNamespaceAsync(TaskObject(1, BackNetwork())));
-        Assert.StartsWith("this node cannot connect tasks to the network back: another node", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("this node cannot connect tasks to network back: another node", error.Message, StringComparison.Ordinal);
         directory.Delete(recursive: true);
     }
 

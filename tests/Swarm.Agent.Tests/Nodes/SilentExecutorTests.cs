@@ -32,7 +32,7 @@ public sealed class SilentExecutorTests
         Assert.DoesNotContain("create t2", _silent.Calls);
         _world.Until(
             () =>
-                _manager.Session.Request.Description.GetProblem() == "the executor 'silent' has not yet removed the leftovers of old tasks",
+                _manager.Session.Request.Description.GetProblem() == "the executor 'silent' has not finished cleaning up old tasks",
             "the problem"
         );
 
@@ -128,7 +128,7 @@ public sealed class SilentExecutorTests
         _world.UntilReported("t3", TaskState.Running);
         Assert.DoesNotContain("create t2", _world.Executor.Calls);
         Assert.Equal(
-            "the networks of the node have not yet removed the connections of old tasks",
+            "the node has not yet removed the network attachments of old tasks",
             _manager.Session.Request.Description.GetProblem()
         );
 

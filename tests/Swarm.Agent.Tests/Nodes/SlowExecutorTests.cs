@@ -52,6 +52,6 @@ public sealed class SlowExecutorTests
         _world.Until(() => _world.Observer.Events.Contains("problem fake: no response within 15 s"), "the problem");
         Assert.Equal(2, _manager.Sessions.Count);
         Assert.Single(_manager.Sessions.Select(static s => s.Id).Distinct());
-        Assert.Contains("Executor fake could not describe its part of the node: no response within 15 s", log.Lines);
+        Assert.Contains("Executor fake could not describe the node: no response within 15 s", log.Lines);
     }
 }

@@ -75,7 +75,7 @@ public sealed class BackupTests : IDisposable
         await to.WriteAsync(static tx => tx.All<Node>().ToList().ForEach(n => tx.Update(n.WithSpec(new()))));
 
         Assert.Contains(
-            "service db waits for a node with node.labels.rack==4 (in the backup: host-1). Labels of nodes are not restored",
+            "service db is waiting for a node with node.labels.rack==4 (in the backup: host-1). Node labels are not restored",
             (await to.CtlAsync("restore", Path)).Error,
             StringComparison.Ordinal
         );
@@ -155,7 +155,7 @@ public sealed class BackupTests : IDisposable
         forged[72 + 4 + 20] ^= 1;
         RecomputeHashes(forged);
         SwarmException error = await CheckDamagedAsync(forged, Key, SwarmErrorCode.PermissionDenied);
-        Assert.Contains("is encrypted with another key", error.Message, StringComparison.Ordinal);
+        Assert.Contains("is encrypted with a different key", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -175,8 +175,8 @@ public sealed class BackupTests : IDisposable
         SwarmException none = await CheckDamagedAsync(isSealed, null, SwarmErrorCode.PermissionDenied);
         SwarmException needless = await CheckDamagedAsync(plain, Key, SwarmErrorCode.PermissionDenied);
 
-        Assert.Contains("is encrypted with another key", wrong.Message, StringComparison.Ordinal);
-        Assert.Contains("is encrypted. Set", none.Message, StringComparison.Ordinal);
+        Assert.Contains("is encrypted with a different key", wrong.Message, StringComparison.Ordinal);
+        Assert.Contains("is encrypted. Provide", none.Message, StringComparison.Ordinal);
         Assert.Contains("is not encrypted", needless.Message, StringComparison.Ordinal);
     }
 
@@ -348,7 +348,7 @@ public sealed class BackupTests : IDisposable
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => to.Client.Backups.RestoreAsync(Path, null, Cancellation));
 
-        Assert.Contains("damaged in the part at byte", error.Message, StringComparison.Ordinal);
+        Assert.Contains("corrupt in the frame at byte", error.Message, StringComparison.Ordinal);
         Assert.Same(before, to.Writer.Committed);
     }
 

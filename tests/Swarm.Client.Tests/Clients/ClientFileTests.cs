@@ -66,14 +66,14 @@ public sealed class ClientFileTests : IDisposable
 
     [Theory]
     [InlineData("version", null, "it has no format version")]
-    [InlineData("version", "2", "it has the format version 2, but this program supports only version 1")]
+    [InlineData("version", "2", "it has format version 2, but this program supports only version 1")]
     [InlineData("name", "7", "the text \"name\" is missing")]
     [InlineData("managers", "[]", "it contains no managers")]
-    [InlineData("managers", "[7]", "\"managers\" must contain texts")]
+    [InlineData("managers", "[7]", "\"managers\" must contain strings")]
     [InlineData("managers", "[\"10.0.0.1\"]", "'10.0.0.1' is not a valid address")]
     [InlineData("rootCertificate", "\"text\"", "contains no PEM certificate")]
     [InlineData("certificate", null, "the text \"certificate\" is missing")]
-    [InlineData("key", "\"text\"", "the private key does not belong to the client's certificate")]
+    [InlineData("key", "\"text\"", "the private key does not match the client's certificate")]
     public void Parse_DamagedProperty_SaysWhatIsWrong(string property, string? value, string message)
     {
         string path = Path.Combine(_home, "alice.swarm");
@@ -88,7 +88,7 @@ public sealed class ClientFileTests : IDisposable
         SwarmException e = Assert.Throws<SwarmException>(() => ClientFile.Parse(json.ToJsonString()));
 
         Assert.Equal(SwarmErrorCode.InvalidArgument, e.Code);
-        Assert.StartsWith("the given text is not a valid client file: ", e.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the provided string is not a valid client file: ", e.Message, StringComparison.Ordinal);
         Assert.Contains(message, e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', e.Message);
     }
@@ -105,7 +105,7 @@ public sealed class ClientFileTests : IDisposable
 
         SwarmException e = Assert.Throws<SwarmException>(() => ClientFile.Parse(json.ToJsonString()));
 
-        Assert.Matches("not a valid client file: .* no valid signature", e.Message);
+        Assert.Matches("not a valid client file: .* does not have a valid (self-)?signature", e.Message);
     }
 
     [Theory]

@@ -19,7 +19,7 @@ public sealed class CallTimeoutTests
         );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
-        Assert.Equal("the manager did not respond within 7 s. Check its log. Your change may already be applied.", error.Message);
+        Assert.Equal("the manager did not respond within 7 s. Check its log. Your change may already have been applied.", error.Message);
         Assert.Equal(DateTime.UnixEpoch.AddSeconds(7), invoker.Deadline);
     }
 

@@ -83,11 +83,11 @@ public sealed class FromFileTests
         Assert.Equal((0, ""), (script.Exit, script.Error));
         Assert.Equal(0, person.Exit);
         Assert.StartsWith(
-            "Warning: this is an earlier state, because the managers have had no leader for at least 3 minutes.",
+            "Warning: this state may be stale because the cluster has had no leader for at least 3 minutes.",
             person.Error,
             StringComparison.Ordinal
         );
-        Assert.StartsWith("Warning: this is an earlier state", services.Error, StringComparison.Ordinal);
+        Assert.StartsWith("Warning: this state may be stale", services.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -189,7 +189,7 @@ public sealed class FromFileTests
 
         Assert.Equal("default\n", await NameOfClusterAsync(managers, path));
         (await managers.CtlAsync("--client", path, "cluster", "update", "default", "--taskhistory", "7")).FailedWith(
-            "a client that may only read"
+            "a read-only client"
         );
         (await managers.CtlAsync("--client", path, "client", "ls")).FailedWith("is for managers");
         (await managers.CtlAsync("--client", path, "--socket", "x", "node", "ls")).FailedWith("use --client or --socket, not both");

@@ -47,7 +47,7 @@ public sealed class EventTests
             [
                 "Service create: web was created",
                 "Task create: web.1 was created",
-                "Task running: web.1 runs on node-1",
+                "Task running: web.1 is running on node-1",
                 "Service remove: web was removed",
             ],
             seen
@@ -56,10 +56,10 @@ public sealed class EventTests
 
     [Theory]
     [InlineData(TaskState.Running, TaskState.Failed, "exit 3", "failed", "failed on node-1: exit 3")]
-    [InlineData(TaskState.Pending, TaskState.Assigned, "", "assigned", "is assigned to node-1")]
-    [InlineData(TaskState.Running, TaskState.Complete, "", "complete", "ended without an error on node-1")]
+    [InlineData(TaskState.Pending, TaskState.Assigned, "", "assigned", "was assigned to node-1")]
+    [InlineData(TaskState.Running, TaskState.Complete, "", "complete", "exited without an error on node-1")]
     [InlineData(TaskState.Pending, TaskState.Pending, "no suitable node", "wait", "waits: no suitable node")]
-    [InlineData(TaskState.Ready, TaskState.Shutdown, "", "shutdown", "has withdrawn a task that had not started")]
+    [InlineData(TaskState.Ready, TaskState.Shutdown, "", "shutdown", "canceled a task that had not started")]
     [InlineData(TaskState.Assigned, TaskState.Preparing, "", "", "")]
     public void Describe_StateOfATask_IsAnEventIfItMatters(TaskState before, TaskState after, string error, string action, string text)
     {
@@ -102,7 +102,7 @@ public sealed class EventTests
         now.Spec.Availability = NodeSpec.Types.Availability.Drain;
 
         Assert.Equal(
-            ["down: node-1 is DOWN (heartbeat failure)", "drain: node-1 has the availability DRAIN"],
+            ["down: node-1 is DOWN (heartbeat failure)", "drain: node-1 changed availability to DRAIN"],
             Describe(old, now).Select(static e => $"{e.Action}: {e.Name} {e.Text}")
         );
     }

@@ -51,7 +51,7 @@ public sealed class BatchJobRunProgressTests
 
         ServiceProgress ended = ServiceProgress.Of(_job, [failed, Task("b", 1, TaskState.Complete), Task("c", 2, TaskState.Complete)]);
         Assert.Equal(ServicePhase.Stopped, ended.Phase);
-        Assert.Equal("web.0 failed and is not restarted (its restart condition is 'none'): exit 3", ended.Reason);
+        Assert.Equal("web.0 failed and will not be restarted (its restart condition is 'none'): exit 3", ended.Reason);
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class BatchJobRunProgressTests
         ServiceProgress progress = ServiceProgress.Of(_job, tasks);
 
         Assert.Equal(ServicePhase.Stopped, progress.Phase);
-        Assert.Equal("web.0 failed 2 times and is not restarted (the maximum is 1 restart)", progress.Reason);
+        Assert.Equal("web.0 failed 2 times and will not be restarted (the limit is 1 restart)", progress.Reason);
     }
 
     [Fact]

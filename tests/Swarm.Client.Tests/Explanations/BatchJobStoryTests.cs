@@ -19,7 +19,7 @@ public sealed class BatchJobStoryTests
 
         SlotStory slot = Assert.Single(ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now).Slots);
 
-        Assert.Equal("still runs on host-n1", Assert.Single(slot.Attempts).Text);
+        Assert.Equal("is still running on host-n1", Assert.Single(slot.Attempts).Text);
     }
 
     [Fact]
@@ -47,8 +47,8 @@ public sealed class BatchJobStoryTests
         fields.WriteTo(output);
 
         Assert.Matches(
-            "History +: run 3 started at .* UTC, and has not ended\\s+History +: run 2 .* and was stopped\\s+"
-                + "History +: run 1 .* and failed after 5s: exit 2\\s+History +: run 0 .* and completed after 15s, with 1 retry\\s",
+            "History +: run 3 started at .* UTC, and is still in progress\\s+History +: run 2 .* and was stopped\\s+History +: run 1 .* "
+                + "and failed after 5s: exit 2\\s+History +: run 0 .* and completed after 15s, with 1 retry\\s",
             output.ToString()
         );
 
@@ -88,7 +88,7 @@ public sealed class BatchJobStoryTests
         ServiceStory story = ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
 
         Assert.Equal("1 of 2 tasks have completed in run 3, and 1 task is running", story.Summary);
-        Assert.Equal(["has completed on host-n1", "runs on host-n1"], story.Slots.Select(static s => s.Summary));
+        Assert.Equal(["has completed on host-n1", "is running on host-n1"], story.Slots.Select(static s => s.Summary));
         Assert.All(story.Slots, static s => Assert.Empty(s.Attempts));
     }
 
@@ -108,14 +108,14 @@ public sealed class BatchJobStoryTests
             "the batch job has not started its first run. The next run starts at 2026-12-21 05:00 UTC",
             story.WithSchedule(job, planned).Summary
         );
-        Assert.EndsWith("The leader has planned no run", story.WithSchedule(job, new()).Summary, StringComparison.Ordinal);
+        Assert.EndsWith("No run is scheduled", story.WithSchedule(job, new()).Summary, StringComparison.Ordinal);
         BatchJobSchedule.SetPaused(job.Spec.Annotations, isPaused: true);
         Assert.Contains("--cron-resume", story.WithSchedule(job, planned).Summary, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(0, "the batch job has not started its first run. Start it with \"swarmctl service update import --force\"")]
-    [InlineData(1, "the batch job was complete when its backup was made. Start it with \"swarmctl service update import --force\"")]
+    [InlineData(1, "the batch job had completed before the backup was taken. Start it with \"swarmctl service update import --force\"")]
     public void Of_JobFromABackup_SaysHowToStartIt(ulong run, string expected)
     {
         Service job = TestObjects.Service();
@@ -140,7 +140,7 @@ public sealed class BatchJobStoryTests
 
         SlotStory slot = Assert.Single(ServiceStory.Of(job, [earlierRun, failed, next], nodes, TestManager.Now).Slots);
 
-        Assert.Equal(("web.0", "runs on host-n2"), (slot.Name, slot.Summary));
+        Assert.Equal(("web.0", "is running on host-n2"), (slot.Name, slot.Summary));
         Assert.Equal("failed on host-n1: exit 3", Assert.Single(slot.Attempts).Text);
         Assert.Equal(slot.Attempts, ServiceStory.OfTask(failed, job, [earlierRun, failed, next], nodes, TestManager.Now).Attempts);
     }

@@ -17,7 +17,7 @@ public sealed class ServiceProgressTests
         ClusterTask second = TestObjects.Task("b", old, 2);
 
         Assert.Equal(
-            "the update starts when migrate has completed",
+            "the update will start once migrate has completed",
             ServiceProgress.Of(service, [TestObjects.Task("a", old), second]).Reason
         );
         Assert.Equal("", ServiceProgress.Of(service, [TestObjects.Task("a", service), second]).Reason);
@@ -142,7 +142,7 @@ public sealed class ServiceProgressTests
         UpdateStatus.Types.UpdateState.RollbackStarted,
         "update rolled back",
         ServicePhase.Converging,
-        "rolling back, because the update failed (exit 3)"
+        "rolling back because the update failed (exit 3)"
     )]
     public void Of_FailedUpdate_ContainsTheErrorOfTheFailedTask(
         UpdateStatus.Types.UpdateState state,
@@ -188,7 +188,7 @@ public sealed class ServiceProgressTests
     }
 
     [Theory]
-    [InlineData(2, "web.1 failed 3 times and is not restarted (the maximum is 2 restarts): exit 3")]
+    [InlineData(2, "web.1 failed 3 times and will not be restarted (the limit is 2 restarts): exit 3")]
     [InlineData(3, "")]
     public void Of_RestartsAreUsedUp_IsStopped(ulong max, string reason)
     {
@@ -224,7 +224,7 @@ public sealed class ServiceProgressTests
         ClusterTask ended = TestObjects.Task("a", service, 1, TaskState.Complete);
         ended.DesiredState = TaskState.Shutdown;
         ClusterTask next = TestObjects.Task("b", service, 1, TaskState.Ready);
-        const string Reason = "web.1: the work ended without an error, but the tasks of a service must not end";
+        const string Reason = "web.1: the task exited without an error, but service tasks are expected to keep running";
 
         Assert.Equal(Reason, ServiceProgress.Of(service, [ended]).Reason);
         Assert.Equal(Reason, ServiceProgress.Of(service, [ended, next]).Reason);

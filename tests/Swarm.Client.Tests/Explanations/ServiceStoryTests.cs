@@ -40,7 +40,7 @@ public sealed class ServiceStoryTests
         SlotStory slot = Assert.Single(story.Slots);
         Assert.Equal("0 of 1 task is running", story.Summary);
         Assert.Equal(("web.1", SlotCondition.Waiting), (slot.Name, slot.Condition));
-        Assert.Equal("waits, because none of the 4 nodes can run it", slot.Summary);
+        Assert.Equal("is waiting because none of the 4 nodes can run it", slot.Summary);
         Assert.Equal(
             [
                 "host-n1: 1.5 CPUs needed, 1 free; 8 GiB of memory needed, 3 GiB free; does not meet node.labels.disk==ssd",
@@ -59,12 +59,12 @@ public sealed class ServiceStoryTests
     [InlineData("node.role!=manager", "swarmctl node demote NODE")]
     [InlineData("node.labels.disk==ssd", "--label-add KEY=VALUE")]
     [InlineData("node.labels.disk!=hdd", "--label-rm KEY")]
-    [InlineData("engine.labels.gpu==true", "Change the labels of a container engine")]
+    [InlineData("engine.labels.gpu==true", "Change a container engine")]
     [InlineData("node.hostname==db-1", "Add a node that meets node.hostname==db-1")]
     [InlineData("node.platform.arch==arm64", "Add a node that meets node.platform.arch==arm64")]
     [InlineData("node.ip==10.0.0.5", "Add a node that meets node.ip==10.0.0.5")]
     [InlineData("node.id==other", "Add a node that meets node.id==other")]
-    [InlineData("node.rol==worker", "Correct the key node.rol")]
+    [InlineData("node.rol==worker", "Fix the constraint key node.rol")]
     public void Of_ConstraintNotMet_AdvisesWhatHelpsForItsKind(string constraint, string advice)
     {
         Service service = TestObjects.Service(replicas: 1);
@@ -149,9 +149,9 @@ public sealed class ServiceStoryTests
     }
 
     [Theory]
-    [InlineData(TaskState.Assigned, TaskState.Running, "does not start on host-n1 yet, and the node tries again: the disk is full")]
-    [InlineData(TaskState.Preparing, TaskState.Running, "does not start on host-n1 yet, and the node tries again: the disk is full")]
-    [InlineData(TaskState.Running, TaskState.Shutdown, "must stop on host-n1, and has not ended yet: the disk is full")]
+    [InlineData(TaskState.Assigned, TaskState.Running, "has not started on host-n1 yet, and the node is retrying: the disk is full")]
+    [InlineData(TaskState.Preparing, TaskState.Running, "has not started on host-n1 yet, and the node is retrying: the disk is full")]
+    [InlineData(TaskState.Running, TaskState.Shutdown, "is stopping on host-n1, but has not exited yet: the disk is full")]
     public void Of_NodeRepeatsAStep_ShowsItsError(TaskState state, TaskState desired, string summary)
     {
         Service service = TestObjects.Service(replicas: 1);
@@ -213,9 +213,9 @@ public sealed class ServiceStoryTests
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots);
 
-        Assert.Equal("has not described itself yet", slot.Obstacles[0].Text);
+        Assert.Equal("has not reported its capabilities yet", slot.Obstacles[0].Text);
         Assert.StartsWith("does not meet node.labels.db==true", slot.Obstacles[1].Text, StringComparison.Ordinal);
-        Assert.StartsWith("Wait until the node has described itself", slot.Advice, StringComparison.Ordinal);
+        Assert.StartsWith("Wait for the node to report its capabilities", slot.Advice, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -340,7 +340,7 @@ public sealed class ServiceStoryTests
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
-        Assert.Equal("waits for a node: no suitable node (no licence on 1 node)", slot.Summary);
+        Assert.Equal("is waiting for a node: no suitable node (no licence on 1 node)", slot.Summary);
         Assert.Empty(slot.Obstacles);
     }
 
@@ -356,7 +356,7 @@ public sealed class ServiceStoryTests
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [.. failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
-        Assert.Equal((SlotCondition.Starting, "starts on host-n1"), (slot.Condition, slot.Summary));
+        Assert.Equal((SlotCondition.Starting, "is starting on host-n1"), (slot.Condition, slot.Summary));
         Assert.Equal(new SlotAttempt("c", "failed on host-n1: exit 3", _now, 3) { HasFailed = true }, Assert.Single(slot.Attempts));
 
         // The dashboard replaces these words with a link.
@@ -373,7 +373,7 @@ public sealed class ServiceStoryTests
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots);
 
         Assert.Equal(
-            (SlotCondition.CrashLoop, "was restarted 5 times in a row. Its newest task runs on host-n1"),
+            (SlotCondition.CrashLoop, "was restarted 5 times in a row. Its newest task is running on host-n1"),
             (slot.Condition, slot.Summary)
         );
     }
@@ -396,13 +396,13 @@ public sealed class ServiceStoryTests
         );
 
         Assert.Equal(SlotCondition.Stopped, slot.Condition);
-        Assert.Equal("failed on host-n1, and is not restarted, because its restart condition is 'none': exit 3", slot.Summary);
+        Assert.Equal("failed on host-n1 and will not be restarted because its restart condition is 'none': exit 3", slot.Summary);
     }
 
     [Theory]
-    [InlineData(0, "", "is prepared on host-n1, and starts in 3 s, after its restart delay")]
-    [InlineData(0, "database,cache", "is prepared on host-n1, and starts after database and cache")]
-    [InlineData(1, "", "is prepared on host-n1, and starts when the previous task has stopped")]
+    [InlineData(0, "", "is prepared on host-n1 and will start in 3 s, after its restart delay")]
+    [InlineData(0, "database,cache", "is prepared on host-n1 and will start after database and cache")]
+    [InlineData(1, "", "is prepared on host-n1 and will start once the previous task has stopped")]
     public void Of_PreparedTask_ShowsWhatItWaitsFor(int others, string after, string summary)
     {
         Service service = TestObjects.Service(replicas: 1);
@@ -438,14 +438,14 @@ public sealed class ServiceStoryTests
         SlotStory slot = ExplainWaiting("import", [job], [failed]);
 
         Assert.Equal(
-            "is prepared on host-n1, but cannot start: it waits for batch job import, which has failed: "
-                + "import.0 failed and is not restarted (its restart condition is 'none'): exit 3",
+            "is prepared on host-n1, but cannot start: it is waiting for batch job import, which has failed: import.0 failed and will not "
+                + "be restarted (its restart condition is 'none'): exit 3",
             slot.Summary
         );
-        Assert.Equal("Correct the batch job import, and run it again with \"swarmctl service update import --force\"", slot.Advice);
+        Assert.Equal("Fix the batch job import and rerun it with \"swarmctl service update import --force\"", slot.Advice);
         failed.Status.State = TaskState.Running;
         failed.DesiredState = TaskState.Complete;
-        Assert.Equal("is prepared on host-n1, and starts after import", ExplainWaiting("import", [job], [failed]).Summary);
+        Assert.Equal("is prepared on host-n1 and will start after import", ExplainWaiting("import", [job], [failed]).Summary);
     }
 
     [Fact]
@@ -454,12 +454,12 @@ public sealed class ServiceStoryTests
         Service database = new() { Id = "s2", Spec = TestObjects.Spec("database", replicas: 0) };
 
         Assert.EndsWith(
-            "it waits for service database, which has 0 replicas",
+            "it is waiting for service database, which has 0 replicas",
             ExplainWaiting("database", [database], []).Summary,
             StringComparison.Ordinal
         );
         Assert.EndsWith(
-            "it waits for service cache, which does not exist",
+            "it is waiting for service cache, which does not exist",
             ExplainWaiting("cache", [database], []).Summary,
             StringComparison.Ordinal
         );
@@ -473,8 +473,8 @@ public sealed class ServiceStoryTests
 
         SlotStory slot = ExplainWaiting("database", [database], [waiting]);
 
-        Assert.EndsWith("it waits for service database, which has no running task", slot.Summary, StringComparison.Ordinal);
-        Assert.Equal("Find the reason with \"swarmctl service why database\"", slot.Advice);
+        Assert.EndsWith("it is waiting for service database, which has no running task", slot.Summary, StringComparison.Ordinal);
+        Assert.Equal("Find out why with \"swarmctl service why database\"", slot.Advice);
     }
 
     [Fact]
@@ -486,7 +486,7 @@ public sealed class ServiceStoryTests
         string advice = ServiceStory.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
 
         Assert.Equal(
-            "Show the failed change with \"swarmctl service diff web\", and correct it with \"swarmctl service update web\"",
+            "Show the failed change with \"swarmctl service diff web\", and fix it with \"swarmctl service update web\"",
             advice
         );
         service.UpdateStatus.State = UpdateStatus.Types.UpdateState.Paused;
@@ -534,7 +534,7 @@ public sealed class ServiceStoryTests
 
         SlotStory story = ServiceStory.OfTask(old, service, [old, current], [CreateNode("n1", GiB)], _now);
 
-        Assert.Equal(("b", "runs on host-n1"), (story.TaskId, story.Summary));
+        Assert.Equal(("b", "is running on host-n1"), (story.TaskId, story.Summary));
         Assert.Equal("was rejected on host-n1: no such image", Assert.Single(story.Attempts).Text);
     }
 

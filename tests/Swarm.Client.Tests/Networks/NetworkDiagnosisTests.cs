@@ -31,7 +31,7 @@ public sealed class NetworkDiagnosisTests
                     _ => [],
                 }).Problems);
 
-        Assert.Equal("tasks on node-1 and node-2 do not reach each other", problem.Description);
+        Assert.Equal("tasks on node-1 and node-2 cannot reach each other", problem.Description);
         Assert.Equal("the administrator of the firewalls between node-1 and node-2", problem.Owner);
         Assert.Equal("allow UDP port 4789 between 192.0.2.1 and 192.0.2.2, in both directions", problem.Advice);
         Assert.Null(problem.TaskToReplace);
@@ -44,7 +44,7 @@ public sealed class NetworkDiagnosisTests
             Diagnose(Create(2), node => node == 2 ? [Lost(TaskAddress(1)), Lost(BalancerAddress(1))] : []).Problems
         );
 
-        Assert.Equal("tasks on node-2 do not reach tasks on node-1", problem.Description);
+        Assert.Equal("tasks on node-2 cannot reach tasks on node-1", problem.Description);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => [Lost(TaskAddress(2))]).Problems);
 
-        Assert.Equal("the task web.2.t2 on node-2 has lost its connection to its networks", problem.Description);
+        Assert.Equal("the task web.2.t2 on node-2 has lost network connectivity", problem.Description);
         Assert.Equal("t2", problem.TaskToReplace);
     }
 
@@ -61,7 +61,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => node == 3 ? [Lost(TaskAddress(2))] : []).Problems);
 
-        Assert.Equal("tasks on node-3 do not reach the task web.2.t2 on node-2, but reach other tasks there", problem.Description);
+        Assert.Equal("tasks on node-3 cannot reach the task web.2.t2 on node-2, but can reach other tasks there", problem.Description);
         Assert.Equal("the administrator of node-3", problem.Owner);
         Assert.Null(problem.TaskToReplace);
     }
@@ -77,7 +77,7 @@ public sealed class NetworkDiagnosisTests
 
         NetworkProblem problem = Assert.Single(Diagnose(state, node => [Lost(TaskAddress(2))]).Problems);
 
-        Assert.Equal("the container 13f106a1b2c3 on node-2 has lost its connection to its networks", problem.Description);
+        Assert.Equal("the container 13f106a1b2c3 on node-2 has lost network connectivity", problem.Description);
         Assert.Equal("run 'docker restart' for this container on node-2", problem.Advice);
         Assert.Null(problem.TaskToReplace);
     }
@@ -101,7 +101,7 @@ public sealed class NetworkDiagnosisTests
             Diagnose(AddEncryptedNetwork(Create(2)), node => [Lost(EncryptedAddress(3 - node))]).Problems
         );
 
-        Assert.Equal("tasks on node-1 and node-2 do not reach each other in encrypted networks", problem.Description);
+        Assert.Equal("tasks on node-1 and node-2 cannot reach each other in encrypted networks", problem.Description);
         Assert.Equal("allow IP protocol 50 (ESP) between 192.0.2.1 and 192.0.2.2, in both directions", problem.Advice);
     }
 
@@ -115,7 +115,7 @@ public sealed class NetworkDiagnosisTests
         Assert.Equal(
             new NetworkProblem(
                 "network front has no free address, so it was not checked",
-                "an operator of the cluster",
+                "a cluster operator",
                 "remove tasks from this network"
             ),
             Assert.Single(report.Problems)
@@ -135,7 +135,7 @@ public sealed class NetworkDiagnosisTests
         NetworkProblem problem = Assert.Single(NetworkDiagnosis.Create(state, [Front], waiting, []).Problems);
 
         Assert.Equal("node-1, node-2 cannot check networks: no suitable node", problem.Description);
-        Assert.Equal("an operator of the cluster", problem.Owner);
+        Assert.Equal("a cluster operator", problem.Owner);
     }
 
     [Fact]
@@ -154,7 +154,7 @@ public sealed class NetworkDiagnosisTests
         );
 
         Assert.StartsWith(
-            "packets of more than 1400 bytes are lost between tasks on node-1 and node-2",
+            "packets larger than 1400 bytes are dropped between tasks on node-1 and node-2",
             problem.Description,
             StringComparison.Ordinal
         );
@@ -172,9 +172,9 @@ public sealed class NetworkDiagnosisTests
     }
 
     [Theory]
-    [InlineData("name web.front -", "tasks on node-1 do not find these names: web.front")]
+    [InlineData("name web.front -", "tasks on node-1 cannot resolve these names: web.front")]
     [InlineData("name web.front 10.0.1.9", "tasks on node-1 find web.front at 10.0.1.9 instead of 10.0.1.2")]
-    [InlineData("name web.front - no response", "tasks on node-1 cannot look up names: no response")]
+    [InlineData("name web.front - no response", "tasks on node-1 cannot resolve names: no response")]
     public void Create_NameIsWrong_SaysWhatTheNodeFinds(string result, string description)
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(2), node => node == 1 ? [result] : []).Problems);
@@ -209,7 +209,7 @@ public sealed class NetworkDiagnosisTests
 
         NetworkProblem problem = Assert.Single(Diagnose(Create(2), node => [Refused]).Problems);
 
-        Assert.Equal("web.front accepts no connections on port 80", problem.Description);
+        Assert.Equal("web.front is not accepting connections on port 80", problem.Description);
         Assert.Equal("the owner of the service web", problem.Owner);
         Assert.Contains("not only on 127.0.0.1", problem.Advice, StringComparison.Ordinal);
     }
@@ -228,7 +228,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => node == 2 ? [LostPort] : [], closedPorts: [2]).Problems);
 
-        Assert.Equal("port 30000 of web does not respond on node-2: refused", problem.Description);
+        Assert.Equal("port 30000 of web is not responding on node-2: refused", problem.Description);
         Assert.Equal("the administrator of node-2", problem.Owner);
     }
 
@@ -237,13 +237,13 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(2), node => [LostPort], closedPorts: [1, 2]).Problems);
 
-        Assert.Equal("port 30000 of web accepts no connections on any node: refused", problem.Description);
+        Assert.Equal("port 30000 of web is not accepting connections on any node: refused", problem.Description);
         Assert.Equal("the owner of the service web", problem.Owner);
     }
 
     [Theory]
-    [InlineData(2, "port 30000 of web is not published, because no node has the address 198.51.100.9")]
-    [InlineData(1, "port 30000 of web accepts no connections on any node: no response")]
+    [InlineData(2, "port 30000 of web is not published because no node has the address 198.51.100.9")]
+    [InlineData(1, "port 30000 of web is not accepting connections on any node: no response")]
     public void Create_PortOfAnAddressDoesNotRespond_SaysWhetherANodeHasTheAddress(int withoutAddress, string description)
     {
         NetworkSnapshot state = Create(2);
@@ -347,7 +347,7 @@ public sealed class NetworkDiagnosisTests
             );
 
         Assert.EndsWith(
-            "only TCP has connections: 30053/udp of web",
+            "only TCP ports can be probed: 30053/udp of web",
             Assert.Single(Diagnose(state, node => []).Notes),
             StringComparison.Ordinal
         );
@@ -356,9 +356,10 @@ public sealed class NetworkDiagnosisTests
     [Theory]
     [InlineData(
         "",
-        "these nodes cannot keep addresses: node-2 (an older version), node-3 (needs nftables), node-4 (a Docker Engine in swarm mode)"
+        "these nodes cannot preserve client addresses: node-2 (an older version), node-3 (needs nftables), node-4 (a Docker Engine in "
+            + "swarm mode)"
     )]
-    [InlineData("local", "these nodes cannot keep addresses: node-4 (a Docker Engine in swarm mode)")]
+    [InlineData("local", "these nodes cannot preserve client addresses: node-4 (a Docker Engine in swarm mode)")]
     [InlineData("keep-address=false", "keep-address=false is set")]
     public void Create_TranslatedAddresses_AreANoteWithTheReason(string options, string reason)
     {
@@ -371,7 +372,7 @@ public sealed class NetworkDiagnosisTests
         NetworkReport report = NetworkDiagnosis.Create(state, [Front], [], []);
 
         Assert.Empty(report.Problems);
-        Assert.Contains($"the addresses of clients are translated for 30000/tcp of web, because {reason}", report.Notes);
+        Assert.Contains($"client addresses are translated for 30000/tcp of web, because {reason}", report.Notes);
     }
 
     [Fact]
@@ -387,8 +388,8 @@ public sealed class NetworkDiagnosisTests
 
         Assert.Equal(
             [
-                "the addresses of clients are translated for 30000/tcp of web, because the network front has the driver macvlan",
-                "the addresses of clients in 192.0.2.0/24 are translated, because a network of the cluster has this range. node-1 is in it, too",
+                "client addresses are translated for 30000/tcp of web, because the network front has the driver macvlan",
+                "client addresses in 192.0.2.0/24 are translated because a cluster network uses this range. node-1 is also in this range",
             ],
             NetworkDiagnosis.Create(state, [Front], [], []).Notes
         );

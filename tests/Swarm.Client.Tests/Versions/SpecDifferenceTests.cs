@@ -25,7 +25,7 @@ public sealed class SpecDifferenceTests
                 "label a.b: c",
                 "memory limit: 512 MiB",
                 "port: 8080:80/tcp",
-                "processor limit: 0.5",
+                "CPU limit: 0.5",
             ],
             SpecDifference.Between(before, after).Select(static c => $"{c.Name}: {c.After}").Order(StringComparer.Ordinal)
         );

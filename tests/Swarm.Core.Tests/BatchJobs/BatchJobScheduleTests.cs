@@ -62,11 +62,11 @@ public sealed class BatchJobScheduleTests
     }
 
     [Theory]
-    [InlineData(BatchJobSchedule.ExpressionLabel, "each day", "is not a cron expression")]
-    [InlineData(BatchJobSchedule.ExpressionLabel, "", "is not a cron expression")]
+    [InlineData(BatchJobSchedule.ExpressionLabel, "each day", "is not a valid cron expression")]
+    [InlineData(BatchJobSchedule.ExpressionLabel, "", "is not a valid cron expression")]
     [InlineData(BatchJobSchedule.ExpressionLabel, "* * * * * *", "has six fields, but a cron expression has five: use minute, hour")]
-    [InlineData(BatchJobSchedule.ExpressionLabel, "@every_second", "is not a cron expression")]
-    [InlineData(BatchJobSchedule.ExpressionLabel, "0 0 30 2 *", "has no matching day")]
+    [InlineData(BatchJobSchedule.ExpressionLabel, "@every_second", "is not a valid cron expression")]
+    [InlineData(BatchJobSchedule.ExpressionLabel, "0 0 30 2 *", "never matches a date")]
     [InlineData(BatchJobSchedule.TimeZoneLabel, "Vienna", "is unknown on this machine")]
     [InlineData(BatchJobSchedule.OverlapLabel, "allow", "use skip, wait or replace")]
     [InlineData(BatchJobSchedule.DeadlineLabel, "1h", "use a number of seconds from 1 to 604800, without a unit")]
@@ -86,7 +86,7 @@ public sealed class BatchJobScheduleTests
         ServiceSpec job = Job();
         job.Annotations.Labels[BatchJobSchedule.ExpressionLabel] = string.Join(',', Enumerable.Repeat("1", 100_000)) + " * * * *";
 
-        AssertRejected(job, "is not a cron expression");
+        AssertRejected(job, "is not a valid cron expression");
     }
 
     [Fact]
@@ -94,12 +94,12 @@ public sealed class BatchJobScheduleTests
     {
         var service = new ServiceSpec { Annotations = new Annotations(), Replicated = new ReplicatedService() };
         BatchJobSchedule.Write(service.Annotations, "@daily");
-        AssertRejected(service, "is only for batch jobs");
+        AssertRejected(service, "applies only to batch jobs");
         Assert.Null(BatchJobSchedule.Find(service));
 
         ServiceSpec job = Job();
         job.Annotations.Labels[BatchJobSchedule.TimeZoneLabel] = "UTC";
-        AssertRejected(job, "needs the label");
+        AssertRejected(job, "requires the label");
     }
 
     [Theory]

@@ -74,8 +74,8 @@ public sealed class LabelReaderTests
     [Theory]
     [InlineData(GatewayLabels.Host, "\uff53hop.example", "Write it in Punycode")]
     [InlineData(GatewayLabels.Host, "mu\u0308nchen.example", "Write it in Punycode")]
-    [InlineData(GatewayLabels.Host, "", "'' is not a host name")]
-    [InlineData(GatewayLabels.Host, "a.example b.example", "'a.example b.example' is not a host name")]
+    [InlineData(GatewayLabels.Host, "", "'' is not a valid host name")]
+    [InlineData(GatewayLabels.Host, "a.example b.example", "'a.example b.example' is not a valid host name")]
     [InlineData(GatewayLabels.Path, "api", "for example /api")]
     [InlineData(GatewayLabels.Path, "/api/*", "for example /api")]
     [InlineData(GatewayLabels.Port, "", "name or number")]
@@ -83,12 +83,12 @@ public sealed class LabelReaderTests
     [InlineData(GatewayLabels.Port, "99999", "from 1 to 65535")]
     [InlineData(GatewayLabels.Protocol, "tcp", "use http, https, h2c")]
     [InlineData(GatewayLabels.Sticky, "yes", "use true or false")]
-    [InlineData("swarm.gateway.hosts", "a.example", "there is no such label. All labels are: swarm.gateway.host,")]
+    [InlineData("swarm.gateway.hosts", "a.example", "there is no such label. The supported labels are: swarm.gateway.host,")]
     public void TryRead_InvalidLabel_SaysWhatIsValid(string label, string value, string text)
     {
         Assert.False(LabelReader.TryRead(With((label, value)), out _, out string? problem));
 
-        Assert.StartsWith($"the label {label} is \"{value}\": ", problem, StringComparison.Ordinal);
+        Assert.StartsWith($"invalid value \"{value}\" for label {label}: ", problem, StringComparison.Ordinal);
         Assert.Contains(text, problem, StringComparison.Ordinal);
     }
 

@@ -18,7 +18,7 @@ public sealed class AddressPoolRulesTests
     [InlineData("", 24, "a cluster needs 1 to 64 address pools, but 0 were set")]
     [InlineData("10.20.0.0/16", 30, "subnet size is out of range: 30")]
     [InlineData("10.20.0.0/16", 7, "subnet size is out of range: 7")]
-    [InlineData("10.20.0.0", 24, "'10.20.0.0' is not an address pool")]
+    [InlineData("10.20.0.0", 24, "'10.20.0.0' is not a valid address pool")]
     [InlineData("fd00::/8", 24, "the address pool fd00::/8 is not an IPv4 range")]
     [InlineData("10.20.0.0/25", 24, "the address pool 10.20.0.0/25 is smaller than one subnet (/24)")]
     [InlineData("127.0.0.0/16", 24, "the address pool 127.0.0.0/16 contains loopback, multicast or other special addresses")]
@@ -67,6 +67,6 @@ public sealed class AddressPoolRulesTests
         DataPath.ValidatePort(49151);
 
         SwarmException error = Assert.Throws<SwarmException>(() => DataPath.ValidatePort(port));
-        Assert.Contains($"but it is {port}", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"but is {port}", error.Message, StringComparison.Ordinal);
     }
 }

@@ -34,7 +34,8 @@ public sealed class SpecErrorsTests
         };
 
         Assert.Equal(
-            "service web: \"Nginx\" is not an image: use a name in lower case, such as nginx:alpine or registry.example/team/app:1.0",
+            "service web: \"Nginx\" is not a valid image reference: use a lowercase name, such as nginx:alpine or "
+                + "registry.example/team/app:1.0",
             error.Explain()
         );
     }

@@ -32,7 +32,7 @@ public sealed class StopDelayTests
         SwarmException error = Assert.Throws<SwarmException>(() => StopDelay.Validate(Labelled(text)));
 
         Assert.Equal(
-            $"the label swarm.ext.v1.stop-delay is \"{text}\": use a number of seconds from 0 to 300, without a unit",
+            $"invalid value \"{text}\" for label swarm.ext.v1.stop-delay: use a number of seconds from 0 to 300, without a unit",
             error.Message
         );
         Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ClusterTask { ServiceAnnotations = Labelled(text) }));

@@ -78,7 +78,7 @@ public sealed class TaskTests
     }
 
     [Theory]
-    [InlineData("", "", "container with an unknown id")]
+    [InlineData("", "", "container with an unknown ID")]
     [InlineData("c1", "", "container c1")]
     [InlineData("", "13f106a1b2c3d4e5f6", "container 13f106a1b2c3")]
     [InlineData("c1", "13f106a1b2c3d4e5f6", "container 13f106a1b2c3")]

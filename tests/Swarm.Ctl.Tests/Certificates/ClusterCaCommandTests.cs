@@ -43,7 +43,7 @@ public sealed class ClusterCaCommandTests
     }
 
     [Theory]
-    [InlineData("--ca-cert root.pem", "add --rotate")]
+    [InlineData("--ca-cert root.pem", "require --rotate")]
     [InlineData("--rotate --ca-key root.key", "add --ca-cert FILE")]
     public async Task Ca_IncompleteFlags_NameTheMissingFlag(string flags, string advice)
     {

@@ -92,7 +92,7 @@ public sealed class JobHistoryCommandTests : IAsyncLifetime
         (await CtlAsync("jobs", "post")).FailedWith("there is no job kind");
         (await CtlAsync("job", "m7")).FailedWith("is not a job ID");
         (await CtlAsync("job", "mail", "m99")).FailedWith("has no job 'm99'");
-        (await CtlAsync("cancel", "post:b")).FailedWith("the job 'post:b' does not exist");
+        (await CtlAsync("cancel", "post:b")).FailedWith("job 'post:b' does not exist");
         (await CtlAsync("schedules", "lea")).FailedWith("does not exist");
     }
 

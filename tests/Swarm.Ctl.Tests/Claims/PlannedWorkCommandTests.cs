@@ -16,11 +16,11 @@ public sealed class PlannedWorkCommandTests
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
 
         Assert.Equal(
-            "No task of a service runs on node-1.\n",
+            "No service tasks are running on node-1.\n",
             (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output
         );
         (await manager.CtlAsync("node", "drain", "node-1", "node-9")).FailedWith("node-9");
-        (await manager.CtlAsync("node", "drain", "node-1", "--deadline", "1000h")).FailedWith("use 0s to 720h");
+        (await manager.CtlAsync("node", "drain", "node-1", "--deadline", "1000h")).FailedWith("use a duration from 0s to 720h");
 
         Assert.Equal(NodeSpec.Types.Availability.Active, manager.Writer.Committed.Get<Node>("n1")!.Spec.Availability);
     }
@@ -35,7 +35,7 @@ public sealed class PlannedWorkCommandTests
 
         string plan = (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output;
 
-        Assert.Contains("If node-1 runs a gateway, it continues", plan, StringComparison.Ordinal);
+        Assert.Contains("If node-1 hosts a gateway, the gateway will keep running", plan, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -54,7 +54,7 @@ public sealed class PlannedWorkCommandTests
         Assert.Empty((await manager.CtlAsync("volume", "ls", "-q")).Succeeded().Output);
         (await manager.CtlAsync("volume", "rm", "rows")).FailedWith("rows is a local volume on node-1, node-2");
         CtlResult created = await manager.CtlAsync("service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d");
-        Assert.Contains("db can get the volume rows of any of these nodes", created.Error, StringComparison.Ordinal);
+        Assert.Contains("db could use the volume rows on any of these nodes", created.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -103,13 +103,13 @@ public sealed class PlannedWorkCommandTests
         node.Description.Engine = new EngineDescription { Labels = { [EngineVolumes.Label] = "rows" } };
         await manager.PutAsync(node);
 
-        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2. If this is your current copy");
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2. If this copy is up to date");
 
         Node third = TestObjects.Node("n3", "node-3");
         third.Description.Engine = node.Description.Engine;
         await manager.PutAsync(third);
         (await manager.CtlAsync("service", "forget-data", "db", "--use-copy")).FailedWith("several nodes have a copy");
-        (await manager.CtlAsync("service", "forget-data", "db", "--node", "node-3")).FailedWith("Add --use-copy");
+        (await manager.CtlAsync("service", "forget-data", "db", "--node", "node-3")).FailedWith("--node requires --use-copy");
     }
 
     [Fact]
@@ -151,10 +151,10 @@ public sealed class PlannedWorkCommandTests
         });
         Assert.Contains("node-2 (formerly db.2)", (await manager.CtlAsync("volume", "ls")).Output, StringComparison.Ordinal);
 
-        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2 (last used by db.2). If this is your");
+        (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("rows on node-2 (last used by db.2). If this copy is");
         (await manager.CtlAsync("service", "forget-data", "db")).FailedWith("'docker volume rm rows'");
         (await manager.CtlAsync("service", "forget-data", "db", "--use-copy", "--slot", "7")).FailedWith(
-            "no task of service db in slot 7 waits"
+            "no task of service db in slot 7 is waiting"
         );
     }
 
@@ -184,7 +184,7 @@ public sealed class PlannedWorkCommandTests
         };
         await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("web")!.WithUpdateStatus(waits)));
 
-        Assert.Contains("canary waits for promotion", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);
+        Assert.Contains("canary awaiting promotion", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);
         Assert.Contains("swarmctl service promote web", (await manager.CtlAsync("service", "why", "web")).Output, StringComparison.Ordinal);
         (await manager.CtlAsync("service", "promote", "web")).Succeeded();
         Assert.DoesNotContain("canary", (await manager.CtlAsync("service", "ls")).Output, StringComparison.Ordinal);

@@ -55,7 +55,7 @@ public sealed class WorkCommandTests
         CtlResult failed = await manager.CtlAsync("work", "ps", "mail", "--limit", "2", "--state", "failed");
 
         Assert.Equal("b\nc\n", cut.Output);
-        Assert.Contains("cut after 2 rows", cut.Error, StringComparison.Ordinal);
+        Assert.Contains("only showing the first 2 rows", cut.Error, StringComparison.Ordinal);
         Assert.Matches("\nb +FAILED +node-1 .* 4 +no server\n", failed.Succeeded().Output);
     }
 
@@ -140,19 +140,19 @@ public sealed class WorkCommandTests
     [Theory]
     [InlineData("work ps other", "the work 'other' does not exist")]
     [InlineData("work ps billing", "Use key/billing or leader/billing")]
-    [InlineData("work retry mail x", "the job 'mail:x' does not exist")]
+    [InlineData("work retry mail x", "job 'mail:x' does not exist")]
     [InlineData("work retry mail b --failed", "not both")]
     [InlineData("work delete mail b --failed", "not both")]
     [InlineData("work cancel key/billing x", "has no key 'x'")]
     [InlineData("work cancel mail b", "has already completed")]
-    [InlineData("work delete post:b", "the job 'post:b' does not exist")]
+    [InlineData("work delete post:b", "job 'post:b' does not exist")]
     [InlineData("work retry mail:a", "waiting without a delay")]
-    [InlineData("work delete mail x", "the job 'mail:x' does not exist")]
+    [InlineData("work delete mail x", "job 'mail:x' does not exist")]
     [InlineData("work delete locks import", "You can revoke")]
-    [InlineData("work revoke mail", "the key is missing")]
+    [InlineData("work revoke mail", "a key is required")]
     [InlineData("work revoke mail a", "has no holder")]
     [InlineData("work revoke locks x", "nobody holds the lock 'x'")]
-    [InlineData("work run mail", "the schedule 'mail' does not exist")]
+    [InlineData("work run mail", "schedule 'mail' does not exist")]
     [InlineData("work rm leader/billing", "a host has")]
     [InlineData("work rm mail", "--force")]
     [InlineData("work rm leader/billing --force", "a host has")]

@@ -45,7 +45,7 @@ public sealed class CompletionTests
         await using TestManager manager = await TestManager.StartAsync();
 
         Assert.Equal(
-            "scale\tChange the number of replicas of services\n",
+            "scale\tScale one or more replicated services\n",
             (await manager.CtlAsync("__complete", "--", "service", "sc")).Output
         );
         Assert.DoesNotContain("__complete", (await manager.CtlAsync("--help")).Output, StringComparison.Ordinal);

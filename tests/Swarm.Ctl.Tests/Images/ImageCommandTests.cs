@@ -114,7 +114,7 @@ public sealed class ImageCommandTests : IAsyncLifetime
         Assert.Equal((1, "Loaded web:latest on 2 nodes.\n"), (result.Exit, result.Output));
         Assert.Equal(
             "node-2: no space left on device\n"
-                + "Error: 1 node failed, see above. Solve the problem, then repeat the command with --node node-2\n",
+                + "Error: 1 node failed, see above. Fix the problem, then rerun the command with --node node-2\n",
             result.Error
         );
     }

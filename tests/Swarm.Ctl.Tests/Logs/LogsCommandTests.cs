@@ -45,7 +45,7 @@ public sealed class LogsCommandTests
         Assert.Equal("hello\n", (await manager.CtlAsync("task", "logs", "t1", "--raw", "--tail", "all")).Succeeded().Output);
         Assert.Equal(("t1", 0L), (Assert.Single(logs.Asked.Selector.TaskIds), logs.Asked.Options.Tail));
         Assert.Equal("web.1@node-1    | hello\n", (await manager.CtlAsync("service", "logs", "web", "--no-task-ids")).Succeeded().Output);
-        (await manager.CtlAsync("service", "logs", "web", "--since", "yesterday")).FailedWith("use a duration such as 10m, or a time");
+        (await manager.CtlAsync("service", "logs", "web", "--since", "yesterday")).FailedWith("use a duration such as 10m, or a timestamp");
     }
 
     [Fact]

@@ -117,18 +117,18 @@ public sealed class NetworkCommandTests
     }
 
     [Theory]
-    [InlineData("the name is missing", "--label", "a=b")]
+    [InlineData("a name is required", "--label", "a=b")]
     [InlineData("use the argument or --name for the name, not both", "a", "--name", "b")]
-    [InlineData("invalid value \"10.5.0.0\" for --subnet: use an address and the prefix length", "a", "--subnet", "10.5.0.0")]
+    [InlineData("invalid value \"10.5.0.0\" for --subnet: use CIDR notation", "a", "--subnet", "10.5.0.0")]
     [InlineData("127.0.0.0/24 contains loopback", "a", "--subnet", "127.0.0.0/24")]
     [InlineData("invalid value \"router\" for --gateway: use an IP address", "a", "--gateway", "router")]
-    [InlineData("no --subnet contains 10.5.0.1: each --gateway needs a --subnet", "a", "--gateway", "10.5.0.1")]
+    [InlineData("no --subnet contains 10.5.0.1: each --gateway requires a --subnet", "a", "--gateway", "10.5.0.1")]
     [InlineData("subnet 10.5.0.0/24 has two gateways", "a", "--subnet", "10.5.0.0/24", "--gateway", "10.5.0.1", "--gateway", "10.5.0.2")]
     [InlineData("use NAME=ADDRESS", "a", "--subnet", "10.5.0.0/24", "--aux-address", "10.5.0.1")]
-    [InlineData("--ipv4=false excludes the IPv4 subnet 10.5.0.0/24", "a", "--ipv4=false", "--subnet", "10.5.0.0/24")]
+    [InlineData("--ipv4=false conflicts with the IPv4 subnet 10.5.0.0/24", "a", "--ipv4=false", "--subnet", "10.5.0.0/24")]
     [InlineData("remove --attachable or --ipv4=false", "a", "--ipv4=false", "--attachable")]
     [InlineData("can have one IPv4 subnet and one IPv6 subnet", "a", "--subnet", "10.5.0.0/24", "--subnet", "10.6.0.0/24")]
-    [InlineData("\"weave\" is not a driver for new networks", "a", "--driver", "weave")]
+    [InlineData("\"weave\" is not a supported network driver", "a", "--driver", "weave")]
     [InlineData("overlaps with subnet 10.9.0.0/24 of network taken", "a", "--subnet", "10.9.0.0/16")]
     [InlineData("already exists", "taken")]
     [InlineData("run 'docker network create --config-only' on each node", "a", "--config-only")]
@@ -186,7 +186,7 @@ public sealed class NetworkCommandTests
 
         string[] lines = (await manager.CtlAsync("task", "ls")).Succeeded().Output.Split('\n');
 
-        Assert.StartsWith("t2  container with an unknown id ", lines[2], StringComparison.Ordinal);
+        Assert.StartsWith("t2  container with an unknown ID ", lines[2], StringComparison.Ordinal);
         Assert.DoesNotContain("previous task", lines[2], StringComparison.Ordinal);
         Assert.StartsWith("t1  container 13f106a1b2c3 ", lines[3], StringComparison.Ordinal);
         Assert.EndsWith("  no route", lines[3], StringComparison.Ordinal);

@@ -33,9 +33,9 @@ public sealed class TemplateTests
     public void Format_Service_HasTheFields(string template, string text) => Assert.Equal(text, Template.Parse(template).Format(Sample()));
 
     [Theory]
-    [InlineData("{{.Nothing}}", "there is no field 'Nothing'. Possible fields: id, meta, spec")]
-    [InlineData("{{.ID.Name}}", "there is no field 'Name' in 's1'")]
-    [InlineData("{{Name}}", "there is no function 'Name'. Fields start with a dot")]
+    [InlineData("{{.Nothing}}", "unknown field 'Nothing'. Available fields: id, meta, spec")]
+    [InlineData("{{.ID.Name}}", "unknown field 'Name' in 's1'")]
+    [InlineData("{{Name}}", "unknown function 'Name'. Fields start with a dot")]
     [InlineData("{{.ID", "{{ at character 1: {{ has no matching }}")]
     [InlineData("{{if .ID}}x", "{{if}} has no matching {{end}}")]
     [InlineData("{{range .Spec.Labels}}x", "{{range}} has no matching {{end}}")]
@@ -43,7 +43,7 @@ public sealed class TemplateTests
     [InlineData("{{}}", "the expression is empty")]
     [InlineData("{{.ID .Name}}", "'.ID' is not a function")]
     [InlineData("{{.ID & 1}}", "'&' is not expected in {{.ID & 1}}")]
-    [InlineData("{{join .ID}}", "the function 'join' needs 2 arguments")]
+    [InlineData("{{join .ID}}", "function 'join' requires 2 arguments")]
     [InlineData("{{upper name}}", "'name' is not a value")]
     public void Format_Mistake_IsOneClearError(string template, string text)
     {
@@ -75,7 +75,7 @@ public sealed class TemplateTests
         );
         string json = (await manager.CtlAsync("service", "ls", "--output", "json")).Succeeded().Output;
         Assert.Contains("\"id\": \"s1\"", json, StringComparison.Ordinal);
-        (await manager.CtlAsync("service", "ls", "--format", "{{.Nothing}}")).FailedWith("there is no field 'Nothing'");
+        (await manager.CtlAsync("service", "ls", "--format", "{{.Nothing}}")).FailedWith("unknown field 'Nothing'");
         (await manager.CtlAsync("service", "ls", "--format", "xml")).FailedWith("use json, text, or a template such as '{{.ID}}");
     }
 
@@ -97,7 +97,7 @@ public sealed class TemplateTests
             (await manager.CtlAsync("secret", "ls", "--format", "{{.Name}} {{.CreatedAt}}")).Succeeded().Output
         );
         (await manager.CtlAsync("secret", "ls", "--format", "{{.Age}}")).FailedWith(
-            "there is no field 'Age'. Possible columns: ID, Name, Driver, Created, CreatedAt, UpdatedAt. --format json shows more fields"
+            "unknown field 'Age'. Available columns: ID, Name, Driver, Created, CreatedAt, UpdatedAt. Use --format json to see more fields"
         );
     }
 

@@ -42,11 +42,11 @@ public sealed class BatchJobFlagsTests
     }
 
     [Theory]
-    [InlineData("--mode global --cron @daily", "--cron needs a batch job: --mode replicated-job or --mode global-job")]
-    [InlineData("--mode global-job --max-concurrent 2", "--max-concurrent needs --mode replicated-job")]
+    [InlineData("--mode global --cron @daily", "--cron requires a batch job: --mode replicated-job or --mode global-job")]
+    [InlineData("--mode global-job --max-concurrent 2", "--max-concurrent requires --mode replicated-job")]
     [InlineData("--mode global-job --cron-overlap wait", "the batch job has no schedule: add --cron")]
-    [InlineData("--mode global-job --batch-job-history 0", "--batch-job-history must be from 1 to 1000")]
-    [InlineData("--restart-max-delay 10ms", "--restart-max-delay must be 0s, or from 1s to 24h")]
+    [InlineData("--mode global-job --batch-job-history 0", "--batch-job-history must be between 1 and 1000")]
+    [InlineData("--restart-max-delay 10ms", "--restart-max-delay must be 0s, or between 1s and 24h")]
     public void Create_JobFlagsThatDoNotFit_Fails(string flags, string message) =>
         Assert.Equal(message, Assert.Throws<SwarmException>(() => Create("--name web --image nginx " + flags)).Message);
 

@@ -45,7 +45,7 @@ public sealed class HostFlagsTests
 
         CtlResult result = await manager.CtlAsync("service", "create", "--name", "shop", "--image", "shop", "--host", "https://a.example");
 
-        Assert.Contains("use only the host name of the URL", result.Error, StringComparison.Ordinal);
+        Assert.Contains("use only the URL's host name", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]

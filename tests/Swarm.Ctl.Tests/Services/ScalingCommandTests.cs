@@ -24,16 +24,16 @@ public sealed class ScalingCommandTests : IDisposable
     [InlineData("--replicas 1..2 --scale-on cpu=70", "use cpu=70%")]
     [InlineData("--replicas 1..2 --scale-on metric=queue:NaN", "metric=NAME:50")]
     [InlineData("--replicas 1..2 --scale-on metric=queue{a!=\"b\"}:5", "metric=NAME:50")]
-    [InlineData("--replicas 1..2 --scale-on cpu=5%,cpu=6%", "name a source twice")]
+    [InlineData("--replicas 1..2 --scale-on cpu=5%,cpu=6%", "contain the same source twice")]
     [InlineData("--replicas 1..2 --scale-on memory=80%", "needs a reservation or a limit")]
     [InlineData("--replicas 1..2 --scale-window 2h", "from 0s to 1h")]
     [InlineData("--replicas 1..2 --scale-metrics-page :1@other/", "use :PORT/PATH")]
     [InlineData("--replicas 1..2 --mode global", "only a replicated service")]
     [InlineData("--replicas 0..2", "nothing can start the service")]
-    [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count the connections")]
-    [InlineData("--replicas 0..2 --publish 8080:80,local=true", "local=true cannot start the service")]
+    [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count connections")]
+    [InlineData("--replicas 0..2 --publish 8080:80,local=true", "local=true cannot wake the service")]
     [InlineData("--replicas 1..2 --scale-on connections=10 --endpoint-mode dnsrr", "count only connections to a published port")]
-    [InlineData("--scale-on cpu=70%", "--scale-on needs a range")]
+    [InlineData("--scale-on cpu=70%", "--scale-on requires a replica range")]
     public async Task Create_InvalidSettings_SaysWhatToDo(string flags, string error)
     {
         await using TestManager manager = await TestManager.StartAsync();
@@ -54,7 +54,7 @@ public sealed class ScalingCommandTests : IDisposable
         Assert.Contains("from 2 to 7: much load.", (await CtlAsync(manager, "service why web")).Output);
         Assert.Matches(@"(?s)\n2 \* [^\n]*  label team: added a\n.*from 2 to 7", (await CtlAsync(manager, "service history web")).Output);
 
-        Assert.Contains("web no longer scales by itself", (await CtlAsync(manager, "service update web --replicas 7")).Error);
+        Assert.Contains("autoscaling is now disabled for web", (await CtlAsync(manager, "service update web --replicas 7")).Error);
         Assert.Null(ScalingSettings.Find(Web(manager).Spec));
         (await CtlAsync(manager, "service update web --replicas 1..5")).Succeeded();
         Assert.Equal((5UL, 2), (Web(manager).Spec.Replicated.Replicas, ScalingSettings.Find(Web(manager).Spec)!.Targets.Count));
@@ -67,7 +67,7 @@ public sealed class ScalingCommandTests : IDisposable
         (await CtlAsync(manager, Create + "--replicas 0..5 --scale-on metric=jobs:5 --scale-window 30s")).Succeeded();
 
         Assert.Contains(
-            "stays until the service has had no clients and only metrics of 0 for 30s.",
+            "will keep running until the service has had no clients and all metrics at 0 for 30s.",
             (await CtlAsync(manager, "service why web")).Output
         );
         await DecideAsync(manager, 1, 0);
@@ -149,7 +149,7 @@ public sealed class ScalingCommandTests : IDisposable
             string why = (await CtlAsync(manager, "service why st_web")).Output;
             Assert.Equal(
                 range is null,
-                why.Contains("is off. Switch it on with \"swarmctl service update st_web --replicas 2..20", StringComparison.Ordinal)
+                why.Contains("is off. Turn it on with \"swarmctl service update st_web --replicas 2..20", StringComparison.Ordinal)
             );
         }
 
@@ -173,7 +173,7 @@ public sealed class ScalingCommandTests : IDisposable
             CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
             bool isOff = labels.Length > 0 && ScaledReplicas.FindRange(Web(manager).Spec) is null;
             Assert.Equal(0, result.Exit);
-            Assert.Matches(isOff ? @"^Warning: automatic scaling of st_web is off.* st_web --replicas 2\.\.20\n$" : "^$", result.Error);
+            Assert.Matches(isOff ? @"^Warning: autoscaling is disabled for st_web.* st_web --replicas 2\.\.20\n$" : "^$", result.Error);
         }
     }
 

@@ -51,7 +51,7 @@ public sealed class ServiceCommandTests
         );
         Assert.Equal((4UL, 0UL), (ReplicasOf(manager, web), ReplicasOf(manager, api)));
 
-        (await manager.CtlAsync("service", "scale", "web=9", "agent=2")).FailedWith("service agent is global");
+        (await manager.CtlAsync("service", "scale", "web=9", "agent=2")).FailedWith("service agent cannot be scaled because it is global");
         (await manager.CtlAsync("service", "scale", "web=9", "api")).FailedWith("use SERVICE=REPLICAS, such as web=5");
         (await manager.CtlAsync("service", "scale", "web=9", "nothere=1")).FailedWith("service nothere not found");
         Assert.Equal(4UL, ReplicasOf(manager, web));

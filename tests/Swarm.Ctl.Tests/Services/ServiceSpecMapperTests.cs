@@ -151,14 +151,14 @@ public sealed class ServiceSpecMapperTests
     [InlineData("--image nginx", "--name and --image are mandatory")]
     [InlineData("--name web", "--runtime process")]
     [InlineData("--name web --image nginx --runtime process --command x", "use --image or --runtime process, not both")]
-    [InlineData("--name web --runtime process", "--runtime process needs --command")]
+    [InlineData("--name web --runtime process", "--runtime process requires --command")]
     [InlineData("--name web --runtime process --command x --hostname h", "--hostname works only for containers")]
     [InlineData("--name web --image nginx --mode global --replicas 2", "--replicas can only be specified")]
     [InlineData("--name web --image nginx --no-healthcheck --health-cmd x", "use --no-healthcheck or --health-cmd, not both")]
     [InlineData("--name web --runtime process --command x --health-cmd x", "--health-cmd works only for containers")]
     [InlineData("--name web --image nginx --running-when-listening", "--running-when-listening works only for processes")]
-    [InlineData("--name web --image nginx --stop-delay 6m", "--stop-delay must be from 0s to 5m")]
-    [InlineData("--name web --runtime process --command x --secret pw:file", "use only the name pw")]
+    [InlineData("--name web --image nginx --stop-delay 6m", "--stop-delay must be between 0s and 5m")]
+    [InlineData("--name web --runtime process --command x --secret pw:file", "specify just the name pw")]
     [InlineData("--name web --runtime process --command x --ports target=80,mode=host", "mode=host works only for containers")]
     public void Create_FlagsThatDoNotGoTogether_AreRejected(string flags, string text) =>
         Assert.Contains(text, Assert.Throws<SwarmException>(() => Create(flags)).Message, StringComparison.Ordinal);
@@ -276,7 +276,7 @@ public sealed class ServiceSpecMapperTests
     [InlineData("--secret", "pw,target=file", "use NAME")]
     [InlineData("--publish", "published=30000", "such as 30000:80")]
     [InlineData("--publish", "30000:http", "http")]
-    [InlineData("--publish", "web:30000:80", "web is not an IP address")]
+    [InlineData("--publish", "web:30000:80", "web is not a valid IP address")]
     [InlineData("--publish", "target=80,mode=host,local=true", "local=true works only with mode=ingress")]
     [InlineData("--network", "alias=db", "such as back,alias=database")]
     [InlineData("--endpoint-mode", "round-robin", "use vip or dnsrr")]
@@ -488,7 +488,7 @@ public sealed class ServiceSpecMapperTests
 
         SwarmException e = Assert.Throws<SwarmException>(() => Update(spec, "--constraint-rm node.role"));
 
-        Assert.Equal("the service has no constraint 'node.role'. Its constraints: node.role==worker", e.Message);
+        Assert.Equal("the service has no constraint 'node.role'. Current constraints: node.role==worker", e.Message);
     }
 
     [Theory]
@@ -613,7 +613,7 @@ public sealed class ServiceSpecMapperTests
 
         SwarmException error = Assert.Throws<SwarmException>(() => Update(spec, "--publish-add 30000:81"));
 
-        Assert.Equal("port 30000 already leads to port 80/tcp of the tasks. To replace this, add --publish-rm 80/tcp", error.Message);
+        Assert.Equal("port 30000 is already mapped to target port 80/tcp. To replace it, add --publish-rm 80/tcp", error.Message);
         Assert.Equal(80u, Assert.Single(spec.Endpoint.Ports).TargetPort);
     }
 
@@ -641,8 +641,8 @@ public sealed class ServiceSpecMapperTests
     }
 
     [Theory]
-    [InlineData("--publish-rm 81", "the service does not publish port 81/tcp of its tasks. Published ports of its tasks: 80/tcp")]
-    [InlineData("--publish-rm 80/udp", "the service does not publish port 80/udp of its tasks. Published ports of its tasks: 80/tcp")]
+    [InlineData("--publish-rm 81", "the service does not publish target port 81/tcp. Published target ports: 80/tcp")]
+    [InlineData("--publish-rm 80/udp", "the service does not publish target port 80/udp. Published target ports: 80/tcp")]
     [InlineData("--network-rm front", "the service does not use network front")]
     public void Update_RemovesWhatIsMissing_Fails(string flags, string message)
     {

@@ -83,7 +83,7 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal(1, result.Exit);
         Assert.Contains(
-            $"the name st_{key}.v2 of the new version has more than 64 characters: create a secret with a shorter name",
+            $"the new version's name, st_{key}.v2, is longer than 64 characters: create a secret with a shorter name",
             result.Error,
             StringComparison.Ordinal
         );
@@ -122,7 +122,7 @@ public sealed class StackCommandTests : IDisposable
 
         Assert.Equal(0, result.Exit);
         Assert.Contains(
-            "Warning: secret st_pw stays until the update of service st_web is complete: then repeat the command",
+            "Warning: secret st_pw was kept because service st_web is still updating: rerun the command when the update completes",
             result.Error,
             StringComparison.Ordinal
         );
@@ -272,7 +272,7 @@ public sealed class StackCommandTests : IDisposable
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
 
         Assert.Equal(1, result.Exit);
-        Assert.Contains("Only a part of stack st is deployed", result.Error, StringComparison.Ordinal);
+        Assert.Contains("Stack st was only partially deployed", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -353,9 +353,9 @@ public sealed class StackCommandTests : IDisposable
         string unusual = Write("unusual.yml", "services:\n  web: { image: nginx, build: . }\n");
 
         (await manager.CtlAsync("stack", "deploy", "-c", wrong, "st")).FailedWith(
-            $"{wrong}:2: services.web.imagee is not a key of Compose files"
+            $"{wrong}:2: services.web.imagee is not a valid Compose key"
         );
-        (await manager.CtlAsync("stack", "deploy", "st")).FailedWith("add a Compose file, such as --compose-file compose.yml");
+        (await manager.CtlAsync("stack", "deploy", "st")).FailedWith("specify a Compose file, such as --compose-file compose.yml");
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", unusual, "st");
 
         Assert.Equal(0, result.Exit);
@@ -371,7 +371,7 @@ public sealed class StackCommandTests : IDisposable
             "c.yml",
             "services: { web: { x-swarm-process: /bin/web, ports: ['8080:80'], deploy: { labels: { swarm.gateway.path: /, swarm.gateway.sticky: 'true' } } } }"
         );
-        const string Warning = "Warning: swarm.gateway.sticky cannot keep a browser with one task of service st_web";
+        const string Warning = "Warning: swarm.gateway.sticky cannot pin a browser to one task of service st_web";
 
         CtlResult deployed = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
         CtlResult updated = await manager.CtlAsync("service", "update", "st_web", "--replicas", "2");
@@ -439,7 +439,7 @@ public sealed class StackCommandTests : IDisposable
         CtlResult result = await manager.CtlAsync("stack", "rm", "--detach=false", "st");
 
         Assert.Equal(1, result.Exit);
-        Assert.StartsWith("Error: some objects of stack st were not removed: ", result.Error, StringComparison.Ordinal);
+        Assert.StartsWith("Error: some objects in stack st were not removed: ", result.Error, StringComparison.Ordinal);
         Assert.Equal(1, manager.Writer.Committed.Count<Service>());
         Assert.DoesNotContain(manager.Writer.Committed.All<Network>(), static n => n.Spec.Annotations.Name == "st_default");
     }
@@ -463,8 +463,8 @@ public sealed class StackCommandTests : IDisposable
         Assert.Equal(1, result.Exit);
         string[] lines = result.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, lines.Length);
-        Assert.StartsWith("Error: some objects of stack one were not removed: ", lines[0], StringComparison.Ordinal);
-        Assert.StartsWith("Error: some objects of stack two were not removed: ", lines[1], StringComparison.Ordinal);
+        Assert.StartsWith("Error: some objects in stack one were not removed: ", lines[0], StringComparison.Ordinal);
+        Assert.StartsWith("Error: some objects in stack two were not removed: ", lines[1], StringComparison.Ordinal);
     }
 
     [Fact]

@@ -92,7 +92,7 @@ public sealed class TaskRequestCommandTests
     {
         await using TestManager manager = await StartAsync();
 
-        (await manager.CtlAsync("task", "exec", "-it", "t1", "sh")).FailedWith("the standard input is not a terminal");
+        (await manager.CtlAsync("task", "exec", "-it", "t1", "sh")).FailedWith("standard input is not a terminal");
         (await manager.CtlAsync("task", "exec", "t1", "missing")).FailedWith("command not found: missing");
         (await manager.CtlAsync("task", "exec", "t9", "sh")).FailedWith("task t9 not found");
     }
@@ -114,7 +114,7 @@ public sealed class TaskRequestCommandTests
             """,
             result.Output
         );
-        Assert.Equal("Warning: no values from n3. These nodes are not connected, or they are Docker Engines.\n", result.Error);
+        Assert.Equal("Warning: no statistics from n3. These nodes are either disconnected or Docker Engines.\n", result.Error);
     }
 
     [Theory]

@@ -23,7 +23,7 @@ public sealed class WhyCommandTests
         string output = (await manager.CtlAsync("service", "why", "web")).Succeeded().Output;
 
         Assert.StartsWith(
-            "web: 2 of 4 tasks are running.\n\nweb.1 and web.2 have no problems.\n\nweb.3 waits, because ",
+            "web: 2 of 4 tasks are running.\n\nweb.1 and web.2 have no problems.\n\nweb.3 is waiting because ",
             output,
             StringComparison.Ordinal
         );
@@ -31,7 +31,7 @@ public sealed class WhyCommandTests
             """
             :
               node-1: 8 GiB of memory needed, none free
-            What to do: Add a node with more free resources, or reserve less for the service.
+            What to do: Add a node with more free resources, or lower the service's reservations.
             The same applies to web.4.
 
             """,
@@ -39,7 +39,7 @@ public sealed class WhyCommandTests
             StringComparison.Ordinal
         );
         string all = (await manager.CtlAsync("service", "why", "web", "--all")).Succeeded().Output;
-        Assert.Contains("\nweb.1 runs on node-1", all, StringComparison.Ordinal);
+        Assert.Contains("\nweb.1 is running on node-1", all, StringComparison.Ordinal);
         Assert.Contains("\nweb.4 waits", all, StringComparison.Ordinal);
     }
 
@@ -62,10 +62,10 @@ public sealed class WhyCommandTests
 
         Assert.Equal(
             """
-            web.1 starts on node-1 (for 30 seconds).
-            Earlier tasks:
+            web.1 is starting on node-1 (for 30 seconds).
+            Previous tasks:
               30 seconds ago: failed on node-1: exit 3 (2 times)
-            What to do: Read the output of the task with "swarmctl task logs t2".
+            What to do: Check the task's output with "swarmctl task logs t2".
 
             """,
             (await manager.CtlAsync("task", "why", "t1")).Succeeded().Output

@@ -29,7 +29,7 @@ public sealed class VersionCommandTests
         Assert.Equal("web:1", Assert.Single(manager.Writer.Committed.All<Service>()).Spec.Task.Container.Image);
         Assert.Matches(@"(?m)^1 \* .* manager.*; restored by manager", (await manager.CtlAsync("service", "history", "web")).Output);
         Assert.Equal("1\n2\n3\n", (await manager.CtlAsync("service", "history", "web", "--quiet")).Output);
-        (await manager.CtlAsync("service", "rollback", "web", "--to", "9")).FailedWith("its history has the revisions 1, 2, 3");
+        (await manager.CtlAsync("service", "rollback", "web", "--to", "9")).FailedWith("its history contains revisions 1, 2, 3");
         (await manager.CtlAsync("service", "diff", "web", "--from", "9")).FailedWith("web has no revision 9");
     }
 
@@ -135,7 +135,7 @@ public sealed class VersionCommandTests
         (await manager.CtlAsync(kind, "update", "tok")).Succeeded();
         (await manager.CtlAsync("service", "create", "--name", "web", "--image", "web:1", $"--{kind}", "tok.v2")).Succeeded();
 
-        (await manager.CtlAsync(kind, "rm", "tok")).FailedWith("none of its 3 versions was removed: service web uses tok.v2");
+        (await manager.CtlAsync(kind, "rm", "tok")).FailedWith("none of its 3 versions were removed: service web uses tok.v2");
         Assert.Equal("tok\ntok.v2\ntok.v3\n", await NamesAsync());
         (await manager.CtlAsync(kind, "rm", "tok.v3")).Succeeded();
         Assert.Equal("tok\ntok.v2\n", await NamesAsync());
@@ -178,17 +178,17 @@ public sealed class VersionCommandTests
             node-1  2          1
             node-2  0          1
 
-            Nothing has moved. Run the command again with --apply to move these tasks.
+            No tasks were moved. Rerun the command with --apply to move them.
 
             """,
             (await manager.CtlAsync("service", "rebalance")).Succeeded().Output
         );
-        Assert.Equal("No task was moved yet.\n", (await manager.CtlAsync("service", "rebalance", "--status")).Succeeded().Output);
+        Assert.Equal("No tasks have been moved yet.\n", (await manager.CtlAsync("service", "rebalance", "--status")).Succeeded().Output);
 
         (await manager.CtlAsync("service", "rebalance", "web", "--apply", "--detach")).Succeeded();
         Assert.Equal("0/1 moved\n", (await manager.CtlAsync("service", "rebalance", "--status")).Succeeded().Output);
         CtlResult second = await manager.CtlAsync("service", "rebalance", "--apply");
-        Assert.Contains("tasks are already moving", second.Error, StringComparison.Ordinal);
+        Assert.Contains("tasks are already being moved", second.Error, StringComparison.Ordinal);
         Assert.Equal(
             "0/1 moved, stopped: requested by a user\n",
             (await manager.CtlAsync("service", "rebalance", "--stop")).Succeeded().Output

@@ -33,14 +33,14 @@ public sealed class NodeActionsTests
 
         Assert.Equal(
             [
-                "agent stops last on node-1. It is global, so it has no replacement.",
+                "agent will stop last on node-1. It is global, so it will not be replaced.",
                 "database.1 will move to node-3. The old task stops first.",
                 "web.1 will move to node-3. The new task starts first.",
-                "node-1 gets no new tasks until you activate it. Tasks that have not moved after one hour stop.",
+                "node-1 will not receive new tasks until you activate it. Tasks still on it after one hour will stop.",
             ],
             plan.Preview.Effects
         );
-        Assert.Equal(["database has no running task for a short time."], plan.Preview.Warnings);
+        Assert.Equal(["database will briefly have no running tasks."], plan.Preview.Warnings);
         var request = Assert.IsType<UpdateNodeRequest>(plan.Request);
         Assert.Equal((Availability.Drain, Samples.StoredVersion), (request.Spec.Availability, request.NodeVersion.Index));
     }
@@ -50,7 +50,7 @@ public sealed class NodeActionsTests
     {
         ActionPreview preview = Plan(1, [Samples.Node(1)], Samples.Task(_web, 1), Samples.Task(_web, 2)).Drain().Preview;
 
-        Assert.Equal(["node-1 gets no new tasks until you activate it. Tasks that have not moved after one hour stop."], preview.Effects);
+        Assert.Equal(["node-1 will not receive new tasks until you activate it. Tasks still on it after one hour will stop."], preview.Effects);
         Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", preview.Warnings[0], StringComparison.Ordinal);
     }
 
@@ -58,11 +58,11 @@ public sealed class NodeActionsTests
     public void Pause_And_Activate_ExplainTheDifference()
     {
         Assert.Equal(
-            ["node-1 keeps its 1 task, and gets no new tasks."],
+            ["node-1 keeps its 1 task but gets no new ones."],
             Plan(1, [Samples.Node(1)], Samples.Task(_database, 1)).Pause().Preview.Effects
         );
         Assert.Equal(
-            ["node-1 can get new tasks.", "Running containers and processes do not move to it."],
+            ["node-1 can receive new tasks.", "Running containers and processes will not be moved to it."],
             Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects
         );
     }
@@ -86,9 +86,9 @@ public sealed class NodeActionsTests
     {
         PlannedAction plan = Plan(2, [Samples.Node(1, isManager: true), Samples.Node(2)]).Promote();
 
-        Assert.Equal(["2 managers survive no more failures than 1. Use an odd number of managers."], plan.Preview.Warnings);
+        Assert.Equal(["2 managers are no more fault tolerant than 1. Use an odd number of managers."], plan.Preview.Warnings);
         Assert.Contains(
-            "The cluster then has 2 managers. If one fails, services cannot be changed until it is back.",
+            "The cluster will have 2 managers. If one fails, services cannot be changed until it is back.",
             plan.Preview.Effects
         );
         Assert.Equal(NodeRole.Manager, Assert.IsType<UpdateNodeRequest>(plan.Request).Spec.DesiredRole);
@@ -102,7 +102,7 @@ public sealed class NodeActionsTests
         ActionPreview preview = Plan(3, nodes).Promote().Preview;
 
         Assert.Empty(preview.Warnings);
-        Assert.Contains("The cluster then has 3 managers, and works as long as 2 of them are connected.", preview.Effects);
+        Assert.Contains("The cluster will have 3 managers and needs 2 of them for a quorum.", preview.Effects);
     }
 
     [Fact]
@@ -114,15 +114,15 @@ public sealed class NodeActionsTests
         IReadOnlyList<string> warnings = Plan(1, [leader, Samples.Node(2, isManager: true)]).Demote().Preview.Warnings;
 
         Assert.StartsWith("node-1 is the leader.", warnings[0], StringComparison.Ordinal);
-        Assert.Equal("Use at least 3 managers, so that the cluster survives the loss of one.", warnings[1]);
+        Assert.Equal("Use at least 3 managers so that the cluster can tolerate losing one.", warnings[1]);
     }
 
     [Fact]
     public void Action_WithoutAnEffect_IsRejected()
     {
         Node manager = Samples.Node(1, isManager: true);
-        AssertRejected("node-1 is the only manager. First promote another node", Plan(1, [manager]).Demote);
-        AssertRejected("node-1 is already a manager, or becomes one", Plan(1, [manager]).Promote);
+        AssertRejected("node-1 is the only manager. Promote another node first", Plan(1, [manager]).Demote);
+        AssertRejected("node-1 is already a manager or is being promoted", Plan(1, [manager]).Promote);
         AssertRejected("node-1 is already active", Plan(1, [manager]).Activate);
         AssertRejected("node-2 is not a manager", Plan(2, [manager, Samples.Node(2)]).Demote);
         AssertRejected("node-1 is already drained", Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Drain);

@@ -67,14 +67,14 @@ public sealed class ServiceActionsTests
         ActionPreview preview = Plan(Samples.Service("web", 5)).Scale(0).Preview;
 
         Assert.Equal(["Stops 5 tasks."], preview.Effects);
-        Assert.Equal(["After that, no task of web runs. The service and its settings stay."], preview.Warnings);
+        Assert.Equal(["web will have no running tasks. The service and its settings are kept."], preview.Warnings);
     }
 
     [Fact]
     public void Scale_WithoutAnEffect_IsRejected()
     {
-        AssertRejected("web already needs 2 tasks. Enter another number", () => Plan(Samples.Service("web", 2)).Scale(2));
-        AssertRejected("web is a global service or a batch job, so its number of tasks cannot be changed here", () =>
+        AssertRejected("web is already scaled to 2 tasks", () => Plan(Samples.Service("web", 2)).Scale(2));
+        AssertRejected("web is a global service or a batch job, so it cannot be scaled here", () =>
             Plan(Samples.Service("web", null)).Scale(2)
         );
     }
@@ -113,7 +113,7 @@ public sealed class ServiceActionsTests
             [
                 "Replaces 2 tasks, 1 at a time, with a delay of 10 s.",
                 "Each new task starts before its old task stops.",
-                "If new tasks fail, the old settings return automatically.",
+                "If new tasks fail, the update is rolled back automatically.",
             ],
             plan.Preview.Effects
         );
@@ -131,8 +131,8 @@ public sealed class ServiceActionsTests
 
         Assert.Equal(
             [
-                "Each node gets the image itself, because its registry was not readable: the registry did not respond.",
-                "For a short time, no task of web runs.",
+                "The registry lookup failed, so each node will resolve the image independently: the registry did not respond.",
+                "web will briefly have no running tasks.",
             ],
             preview.Warnings
         );
@@ -140,7 +140,7 @@ public sealed class ServiceActionsTests
 
     [Fact]
     public void ChangeImage_SameImage_IsRejected() =>
-        AssertRejected("web already has the image nginx:1. To start its tasks again, restart the service", () =>
+        AssertRejected("web already uses image nginx:1. To recreate its tasks, restart the service", () =>
             Plan(Samples.Service("web", 1)).ChangeImage("nginx:1", null, "no registry")
         );
 
@@ -176,9 +176,9 @@ public sealed class ServiceActionsTests
     public void RollBack_WithoutEarlierSettings_IsRejected()
     {
         Service web = Samples.Service("web", 1);
-        AssertRejected("web has no earlier settings", () => Plan(web).RollBack(null));
+        AssertRejected("web has no previous settings to roll back to", () => Plan(web).RollBack(null));
         AssertRejected("web already has these settings", () => Plan(web).RollBack(new ServiceRevision { Number = 1, Spec = web.Spec }));
-        AssertRejected("web cannot return to revision 4, because its settings were too large", () =>
+        AssertRejected("web cannot be rolled back to revision 4 because its settings were too large to store", () =>
             Plan(web).RollBack(new ServiceRevision { Number = 4 })
         );
     }
@@ -193,7 +193,7 @@ public sealed class ServiceActionsTests
 
         ActionPreview preview = Plan(web, Tasks(web, now)).RollBack(null).Preview;
 
-        Assert.Equal([effect, "The other tasks stay, because their settings do not change."], preview.Effects);
+        Assert.Equal([effect, "The other tasks keep running because their settings are unchanged."], preview.Effects);
         Assert.Equal([new SettingChange("replicated.replicas", $"{now}", $"{before}")], preview.Changes);
     }
 
@@ -218,7 +218,7 @@ public sealed class ServiceActionsTests
         ActionPreview preview = Plan(web, Tasks(web, 2)).RollBack(null).Preview;
 
         Assert.Equal(["Stops 2 tasks."], preview.Effects);
-        Assert.Equal(["After that, no task of web runs. The service and its settings stay."], preview.Warnings);
+        Assert.Equal(["web will have no running tasks. The service and its settings are kept."], preview.Warnings);
     }
 
     private static ClusterTask[] Tasks(Service service, int count) =>

@@ -41,7 +41,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
         ApiResult result = await App.PostAsync(path, """{"kind":"drain","id":"x"}""", "bob");
 
         Assert.Equal(403, result.Status);
-        Assert.Contains("you may only read", result.Error, StringComparison.Ordinal);
+        Assert.Contains("you have read-only access", result.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -53,7 +53,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
         ApiResult result = await App.SendAsync(new HttpMethod(method), path, body, ("User", "ana"), ("Origin", "https://other.example"));
 
         Assert.Equal(403, result.Status);
-        Assert.Contains("the page of another site sent this request", result.Error, StringComparison.Ordinal);
+        Assert.Contains("cross-site request rejected", result.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -75,9 +75,9 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
     [InlineData("not json", "the request does not contain valid JSON")]
     [InlineData("""{"kind":"scale","id":"x","replicas":-1}""", "the value of 'replicas' has the wrong type, or is out of range")]
     [InlineData("""{"kind":"scale","id":"x","replicas":}""", "the request does not contain valid JSON")]
-    [InlineData("null", "the request is empty")]
+    [InlineData("null", "the request body is empty")]
     [InlineData("{}", "unknown action ''")]
-    [InlineData("""{"kind":"scale","id":"x"}""", "this service does not exist any longer")]
+    [InlineData("""{"kind":"scale","id":"x"}""", "this service no longer exists")]
     public async Task BadAction_HasAnErrorForPeople(string json, string error) =>
         Assert.Equal(error, (await App.PostAsync("api/actions/preview", json)).Error);
 
@@ -148,7 +148,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
         Assert.Equal(status, result.Status);
         if (status == 403)
         {
-            Assert.Contains("the name 'other.example' can belong to another site", result.Error, StringComparison.Ordinal);
+            Assert.Contains("host name 'other.example' could belong to another site", result.Error, StringComparison.Ordinal);
         }
     }
 
@@ -182,7 +182,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
             ApiResult result = await app.SendAsync(HttpMethod.Get, path, null);
             Assert.Equal(500, result.Status);
             Assert.StartsWith(
-                "The dashboard does not know who may open it. Add services.AddAuthentication()",
+                "The dashboard requires authentication. Call services.AddAuthentication()",
                 result.Error,
                 StringComparison.Ordinal
             );

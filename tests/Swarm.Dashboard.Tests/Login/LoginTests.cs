@@ -59,7 +59,7 @@ public sealed class LoginTests : IAsyncLifetime
         Assert.DoesNotContain("Set-Cookie", first.Headers.Keys);
         Assert.Equal("""{"canChange":true,"canSignOut":true,"canReadArguments":true}""", (await GetAccessAsync(first)).Body);
         Assert.Equal(403, second.Status);
-        Assert.Contains("this link was already used, or it has expired", second.Error, StringComparison.Ordinal);
+        Assert.Contains("this link has already been used or has expired", second.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -99,7 +99,7 @@ public sealed class LoginTests : IAsyncLifetime
         Assert.Equal(401, change.Status);
         Assert.Equal("Bearer", change.Headers["WWW-Authenticate"]);
         Assert.Equal(403, second.Status);
-        Assert.Contains("the client that created this link was revoked", second.Error, StringComparison.Ordinal);
+        Assert.Contains("the client that created this link has been revoked", second.Error, StringComparison.Ordinal);
     }
 
     [Fact]

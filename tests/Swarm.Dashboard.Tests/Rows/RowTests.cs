@@ -118,7 +118,7 @@ public sealed class RowTests
         ServiceRow row = ServiceRows.Create(service, []);
 
         Assert.Equal(("replicated", "nginx:1.29", "converging", "shop"), (row.Mode, row.Work, row.Phase, row.Stack));
-        Assert.Equal("8080→80/tcp, 53/udp on the node of each task", row.Ports);
+        Assert.Equal("8080→80/tcp, 53/udp (host mode)", row.Ports);
         Assert.True(row.HasImage);
         service.Spec.Task = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "inproc" } };
         Assert.False(ServiceRows.Create(service, []).HasImage);

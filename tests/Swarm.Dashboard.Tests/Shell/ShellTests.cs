@@ -61,8 +61,8 @@ public sealed class ShellTests : IAsyncLifetime
 
     [Theory]
     [InlineData("api/tasks/stopped/shell", "x", "the task does not run")]
-    [InlineData("api/tasks/t1/shell", """{"columns":0,"rows":1}""", "the terminal needs 1 to 1000 columns and rows")]
-    [InlineData("api/tasks/t1/shell", "no json", "the page sent a message that is not valid")]
+    [InlineData("api/tasks/t1/shell", """{"columns":0,"rows":1}""", "terminal columns and rows must be from 1 to 1000")]
+    [InlineData("api/tasks/t1/shell", "no json", "the page sent an invalid message")]
     public async Task Error_ReachesThePage(string path, string text, string error)
     {
         using ClientWebSocket socket = await _app.ConnectAsync(path, ("User", "ana"));
@@ -91,7 +91,7 @@ public sealed class ShellTests : IAsyncLifetime
     {
         ApiResult result = await _app.GetAsync("api/tasks/t1/shell");
 
-        Assert.Equal((400, "open this address with a WebSocket"), (result.Status, result.Error));
+        Assert.Equal((400, "this endpoint requires a WebSocket connection"), (result.Status, result.Error));
     }
 
     private static Task SendAsync(ClientWebSocket socket, string text, WebSocketMessageType type) =>

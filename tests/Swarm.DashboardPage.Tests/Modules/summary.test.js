@@ -39,7 +39,7 @@ export default {
 
   'says when the next lost manager ends the quorum'() {
     const cluster = create([{ role: 'manager' }, { role: 'manager' }, { role: 'manager', state: 'down', problem: 'any words', isSilent: true }], []);
-    equal(['bad node-3: does not respond. If one more manager fails, the cluster accepts no changes'], names(cluster));
+    equal(['bad node-3: not responding. If one more manager fails, the cluster will lose quorum'], names(cluster));
   },
 
   'fits the chart to the age of the cluster'() {
@@ -53,7 +53,7 @@ export default {
 
     add({ state: 'running', restarts: 30, since: new Date().toISOString() });
     equal(['bad service-1: service-1.1 was restarted 30 times in a row'], names(cluster));
-    equal('restarts again and again', healthOf(cluster, service).text);
+    equal('crash loop', healthOf(cluster, service).text);
 
     add({ state: 'running', restarts: 30, since: new Date(Date.now() - 11 * 60_000).toISOString() });
     equal([], names(cluster));
@@ -86,7 +86,7 @@ export default {
 
   'describes the cluster'() {
     equal([
-      'The node is ready. No service runs.',
+      'The node is ready. No services are running.',
       'All 2 nodes are ready. 1,999 of 2,000 tasks are running.',
       '1 of 2 nodes are ready. 1 of 1 tasks are running.',
     ], [
@@ -128,7 +128,7 @@ export default {
     equal(['0 of 1 task completed', '2 of 3 tasks are running'], [
       { mode: 'replicated-job', updated: 0, desired: 1 }, { mode: 'global', running: 2, desired: 3 },
     ].map(progressText));
-    equal(['ready', 'not reachable', 'drained', 'down'], [
+    equal(['ready', 'unreachable', 'drained', 'down'], [
       { state: 'ready', role: 'worker', availability: 'active' }, { state: 'ready', role: 'manager', availability: 'active', isUnreachable: true },
       { state: 'ready', role: 'worker', availability: 'drain' }, { state: 'down', role: 'manager', availability: 'drain' },
     ].map((node) => nodeState(node).text));

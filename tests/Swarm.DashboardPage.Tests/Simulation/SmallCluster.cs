@@ -182,14 +182,14 @@ internal sealed class EarlierDay(string serviceId) : Interceptor
                 DecidedAt = After(-6),
                 FromReplicas = 12,
                 ToReplicas = 19,
-                Reason = "cpu is 110% for each task, the target is 70%",
+                Reason = "cpu is 110% per task, target is 70%",
             },
             new()
             {
                 DecidedAt = After(-2),
                 FromReplicas = 19,
                 ToReplicas = 12,
-                Reason = "cpu is 41% for each task, the target is 70%",
+                Reason = "cpu is 41% per task, target is 70%",
             },
         ];
         var resource = new Resource

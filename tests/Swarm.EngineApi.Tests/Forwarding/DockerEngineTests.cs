@@ -164,7 +164,7 @@ public sealed class DockerEngineTests : IAsyncDisposable
         Assert.All(rejected, static response =>
         {
             Assert.Equal(503, response.Status);
-            Assert.Contains("does not respond. Commands for the swarm still work.", response.Error, StringComparison.Ordinal);
+            Assert.Contains("is not responding. Swarm commands still work.", response.Error, StringComparison.Ordinal);
         });
 
         // The late response to the first check ends the problem.
@@ -185,7 +185,7 @@ public sealed class DockerEngineTests : IAsyncDisposable
         EngineResponse response = await app.GetAsync("/containers/json");
 
         Assert.Equal(503, response.Status);
-        Assert.Contains("is the address of this API", response.Error, StringComparison.Ordinal);
+        Assert.Contains("points back to this API", response.Error, StringComparison.Ordinal);
         Assert.Equal(EngineLink.Identity, (await app.GetAsync("/_ping")).Headers[EngineLink.IdentityHeader]);
     }
 }

@@ -48,7 +48,7 @@ public sealed class GuardedSocketTests : IDisposable
     {
         SwarmException error = Assert.Throws<SwarmException>(() => GuardedSocket.Bind(Address, "nosuchgroup"));
 
-        Assert.StartsWith("this machine has no group 'nosuchgroup'", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("group 'nosuchgroup' does not exist on this machine", error.Message, StringComparison.Ordinal);
         Assert.Contains("--docker-api-group", error.Message, StringComparison.Ordinal);
         Assert.False(File.Exists(Address.ToString()));
     }

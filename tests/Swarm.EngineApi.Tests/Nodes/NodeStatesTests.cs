@@ -15,7 +15,7 @@ public sealed class NodeStatesTests
     [InlineData(SwarmNodeState.Manager, "active", "active/manager", NodeStates.Starting)]
     [InlineData(SwarmNodeState.Locked, "locked", "locked", NodeStates.Locked)]
     [InlineData(SwarmNodeState.Leaving, "pending", "pending", NodeStates.NoSwarm)]
-    [InlineData(SwarmNodeState.Failed, "error", "error", "This node belongs to a swarm, but it cannot start: the disk is full")]
+    [InlineData(SwarmNodeState.Failed, "error", "error", "This node belongs to a swarm but cannot start: the disk is full")]
     public void State_WithoutAManagerPart_HasDockersWords(SwarmNodeState state, string local, string withRole, string problem)
     {
         SwarmNodeStatus status = Status(state, hasManager: false);

@@ -154,7 +154,7 @@ public sealed class ServiceMappingTests
         sent.TaskTemplate.ContainerSpec.Env = ["A=1"];
         EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(sent, ApiVersions.Newest, stored));
         Assert.Equal(
-            (400, "the service runs work of the kind process, not containers: change this work with \"swarmctl service update\""),
+            (400, "the service runs process tasks, not containers: change them with \"swarmctl service update\""),
             (error.Status, error.Message)
         );
     }

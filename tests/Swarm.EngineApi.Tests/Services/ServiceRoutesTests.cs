@@ -273,7 +273,7 @@ public sealed class ServiceRoutesTests : IAsyncLifetime
         )
         {
             string? warning = Assert.Single(response.Json.GetProperty("Warnings").EnumerateArray()).GetString();
-            Assert.StartsWith("service nowhere waits, because no node can run it. ", warning, StringComparison.Ordinal);
+            Assert.StartsWith("service nowhere is pending because no node can run it. ", warning, StringComparison.Ordinal);
         }
     }
 

@@ -109,9 +109,9 @@ public sealed class ContainerPlacementTests
 
         Assert.Equal("tcp://node-1:2375", Place(state, "{}", ssd));
         Assert.Equal("tcp://node-1:2375", Place(state, "{}", ssd));
-        Assert.Contains("none meets the condition \"constraint storage==tape\"", Reject(state, "{}", none), StringComparison.Ordinal);
+        Assert.Contains("none satisfies \"constraint storage==tape\"", Reject(state, "{}", none), StringComparison.Ordinal);
         Assert.Contains(
-            "meets all conditions: constraint storage==ssd (node-1); constraint node==node-2 (node-2)",
+            "satisfies all conditions: constraint storage==ssd (node-1); constraint node==node-2 (node-2)",
             Reject(state, "{}", ssd, second),
             StringComparison.Ordinal
         );
@@ -139,7 +139,7 @@ public sealed class ContainerPlacementTests
         Assert.Equal("tcp://node-2:2375", Place(state));
 
         state.Disconnect("tcp://node-2:2375");
-        Assert.StartsWith("No Docker Engine responds", Reject(state, "{}"), StringComparison.Ordinal);
+        Assert.StartsWith("No Docker Engine is responding", Reject(state, "{}"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -61,8 +61,8 @@ public sealed class EngineTableTests
         string? name = _state.Connect("tcp://other:2375", Engine("node-1") with { Id = "other" }, [], Now);
         string? id = _state.Connect("tcp://other:2375", Engine("node-1") with { Name = "other" }, [], Now);
 
-        Assert.Equal("it has the same name as the engine at tcp://node-1:2375: node-1. Change the host name of one machine", name);
-        Assert.StartsWith("it has the same id as the engine at tcp://node-1:2375", id, StringComparison.Ordinal);
+        Assert.Equal("it has the same name as the engine at tcp://node-1:2375: node-1. Change the hostname of one of the machines", name);
+        Assert.StartsWith("it has the same ID as the engine at tcp://node-1:2375", id, StringComparison.Ordinal);
         Assert.Equal(2, _state.Engines.Count());
     }
 

@@ -113,7 +113,7 @@ public sealed class StandaloneContainerTests
             """{"Image":"busybox","Env":["constraint:storage==tape"]}"""
         );
         Assert.Equal(503, status);
-        Assert.Contains("none meets the condition", error, StringComparison.Ordinal);
+        Assert.Contains("none satisfies", error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -186,7 +186,7 @@ public sealed class StandaloneContainerTests
         Assert.Equal("Host Down", all.Single(static c => c!["Names"]![0].AsText() == "/node-2/db").GetText("Status"));
         (int status, string error) = await app.GetAsync("/containers/db/logs");
         Assert.Equal(503, status);
-        Assert.Contains("the engine of the container node-2/db does not respond", error, StringComparison.Ordinal);
+        Assert.Contains("the engine hosting container node-2/db is not responding", error, StringComparison.Ordinal);
         Assert.Contains("Unhealthy", (await app.GetAsync("/info")).Body, StringComparison.Ordinal);
         await app.CreateAsync("new");
         Assert.Equal(2, first.Containers.Count);
@@ -211,7 +211,7 @@ public sealed class StandaloneContainerTests
 
         Assert.Equal(503, status);
         Assert.StartsWith(
-            $"No Docker Engine responds. {app.Engines[0].Address.OriginalString}: ",
+            $"No Docker Engine is responding. {app.Engines[0].Address.OriginalString}: ",
             JsonNode.Parse(error).GetText("message"),
             StringComparison.Ordinal
         );

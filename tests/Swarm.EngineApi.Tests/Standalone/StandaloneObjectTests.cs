@@ -92,7 +92,7 @@ public sealed class StandaloneObjectTests
         await app.CreateAsync($"{other.Name}/alone");
         (int status, string error) = await app.PostAsync("/networks/shop/connect", """{"Container":"alone"}""");
         Assert.Equal(400, status);
-        Assert.Contains($"the network shop is on {owner.Name}", error, StringComparison.Ordinal);
+        Assert.Contains($"network shop is on {owner.Name}", error, StringComparison.Ordinal);
         Assert.Equal(204, (await app.SendAsync(HttpMethod.Delete, "/networks/shop")).Status);
         Assert.Equal(404, (await app.GetAsync("/networks/shop")).Status);
     }
@@ -187,7 +187,7 @@ public sealed class StandaloneObjectTests
 
         Assert.Equal((200, "busybox,second of node-2"), (status, archive));
         Assert.Equal(400, split);
-        Assert.Contains("Save them one after the other", error, StringComparison.Ordinal);
+        Assert.Contains("Save them separately", error, StringComparison.Ordinal);
         Assert.Equal(404, (await app.SendAsync(HttpMethod.Get, "/images/get?names=nothing")).Status);
     }
 

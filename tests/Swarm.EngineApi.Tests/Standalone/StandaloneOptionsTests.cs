@@ -7,7 +7,7 @@ namespace Swarm.EngineApi.Tests.Standalone;
 public sealed class StandaloneOptionsTests
 {
     [Theory]
-    [InlineData("", "there are no Docker Engines")]
+    [InlineData("", "no Docker Engines are configured")]
     [InlineData("ftp://a", "must be tcp://HOST:PORT or unix:///PATH, not ftp://a")]
     [InlineData("tcp://a:1 tcp://a:1", "tcp://a:1 is listed twice")]
     [InlineData("tcp://a:1 unix:///run/docker.sock", null)]

@@ -61,7 +61,7 @@ public sealed class SystemRoutesTests : IAsyncDisposable
 
         Assert.Equal("own", info.GetProperty("Swarm").GetProperty("NodeID").GetString());
         Assert.StartsWith(
-            "WARNING: the Docker Engine of this node belongs to another swarm",
+            "WARNING: this node's Docker Engine belongs to another swarm",
             Assert.Single(info.GetProperty("Warnings").EnumerateArray()).GetString(),
             StringComparison.Ordinal
         );

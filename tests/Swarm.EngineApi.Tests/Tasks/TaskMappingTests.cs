@@ -15,8 +15,8 @@ public sealed class TaskMappingTests
     [InlineData(
         TaskState.Failed,
         "failed [swarm.reason=container-unhealthy]",
-        "unhealthy container: its check ended with exit code 1",
-        "dockerexec: unhealthy container: its check ended with exit code 1"
+        "unhealthy container: the health check exited with code 1",
+        "dockerexec: unhealthy container: the health check exited with code 1"
     )]
     public void ToDocker_ReasonOfATask_IsItsError(TaskState state, string message, string error, string shown)
     {
@@ -53,7 +53,7 @@ public sealed class TaskMappingTests
         ClusterTask ended = Create("a", 1, new ClusterTaskStatus { State = TaskState.Complete });
         ClusterTask ofJob = ended.WithJobIteration(new() { Index = 1 });
 
-        Assert.StartsWith("the work has ended", TaskMapping.ToDocker(ended, [ended]).Status.Err, StringComparison.Ordinal);
+        Assert.StartsWith("the task exited", TaskMapping.ToDocker(ended, [ended]).Status.Err, StringComparison.Ordinal);
         Assert.Equal(("", ""), (TaskMapping.ToDocker(ended).Status.Err, TaskMapping.ToDocker(ofJob, [ofJob]).Status.Err));
     }
 

@@ -183,7 +183,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
         _leader.SetResult();
 
         Assert.Equal("page", await next.Http.GetStringAsync(Url));
-        Assert.Contains("is damaged, or belongs to an earlier key", Assert.Single(next.Log.Warnings), StringComparison.Ordinal);
+        Assert.Contains("is corrupt or was encrypted with a previous node key", Assert.Single(next.Log.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -213,7 +213,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
         _directory.Create();
 
         await AdvanceUntilAsync(() => Task.FromResult(File.Exists(StateFile)));
-        Assert.Contains("cannot save its routes", Assert.Single(first.Log.Warnings), StringComparison.Ordinal);
+        Assert.Contains("failed to save its routes", Assert.Single(first.Log.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -171,7 +171,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
             (HttpStatusCode.ServiceUnavailable, "text/html"),
             (response.StatusCode, response.Content.Headers.ContentType!.MediaType)
         );
-        Assert.Contains("not available at the moment", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        Assert.Contains("temporarily unavailable", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -315,7 +315,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(_gateway.StartAsync);
 
         Assert.Contains(
-            $"Stop the program that uses the port, or set another address with {option} ",
+            $"Stop the process that is using the port, or set another address with {option} ",
             error.Message,
             StringComparison.Ordinal
         );
@@ -347,7 +347,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync(url));
         Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync(url));
 
-        Assert.Contains("service shop return to a gateway", Assert.Single(_gateway.Log.Warnings), StringComparison.Ordinal);
+        Assert.Contains("service shop are looping back to a gateway", Assert.Single(_gateway.Log.Warnings), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -142,7 +142,7 @@ public sealed class HostLifeTests : IDisposable
 
         await Assert.ThrowsAsync<SwarmException>(() => impatient.StartAsync());
         Task start = Task.Run(() => patient.StartAsync());
-        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("waits for its end", StringComparison.Ordinal)));
+        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("for it to exit", StringComparison.Ordinal)));
         await other.DisposeAsync();
 
         await start.WaitAsync(TestLimits.Hang);
@@ -158,7 +158,7 @@ public sealed class HostLifeTests : IDisposable
         using IHost host = Build(services => services.AddSingleton<Microsoft.Extensions.Logging.ILoggerProvider>(log));
         IHostApplicationLifetime lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
         Task start = Task.Run(() => host.StartAsync());
-        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("waits for its end", StringComparison.Ordinal)));
+        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("for it to exit", StringComparison.Ordinal)));
 
         lifetime.StopApplication();
 

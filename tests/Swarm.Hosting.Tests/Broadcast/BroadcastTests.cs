@@ -156,7 +156,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         IBroadcastTopic<string> topic = GetTopic<string>(0);
 
         Assert.Contains(
-            "the limit is 1 MiB",
+            "exceeds the 1 MiB limit",
             Assert.Throws<ArgumentException>(() => topic.Publish(new string('x', 1 << 20))).Message,
             StringComparison.Ordinal
         );
@@ -176,7 +176,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         _world.RunFor(1);
 
         Assert.Equal([Gap, "a"], _received[1]);
-        Assert.NotEqual(0, _world.Logged("cannot read a message of the topic 'news' as String"));
+        Assert.NotEqual(0, _world.Logged("failed to deserialize a message on topic 'news' as String"));
     }
 
     [Fact]
@@ -195,7 +195,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         _world.RunFor(1);
 
         Assert.Equal((2, 3), (calls, _received[0].Count));
-        Assert.NotEqual(0, _world.Logged("a subscriber of the topic 'news' has failed"));
+        Assert.NotEqual(0, _world.Logged("a subscriber to topic 'news' threw an exception"));
     }
 
     [Theory]
@@ -223,7 +223,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
 
         _world.RunFor(1);
         Assert.True(waiting.IsCanceled);
-        Assert.Equal(0, _world.Logged("a subscriber of the topic 'news' has failed"));
+        Assert.Equal(0, _world.Logged("a subscriber to topic 'news' threw an exception"));
     }
 
     // SignalR#3549
@@ -241,7 +241,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         }
 
         Assert.Contains(
-            "a subscriber of the topic 'news' has not returned",
+            "a subscriber to topic 'news' has not returned",
             _world.Machines[1].Health.Description,
             StringComparison.Ordinal
         );
@@ -326,7 +326,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     {
         _world.Start(hosts: 4).RunFor(15);
 
-        Assert.Contains("the broadcast reaches no other host", _world.Machines[3].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("broadcasts are not reaching any other host", _world.Machines[3].Health.Description, StringComparison.Ordinal);
         Assert.Contains("--worker-clients full", _world.Machines[3].Health.Description, StringComparison.Ordinal);
         _world.TrustWorkers().RunFor(5);
         Assert.Equal(HealthStatus.Healthy, _world.Machines[3].Health.Status);

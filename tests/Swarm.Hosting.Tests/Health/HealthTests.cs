@@ -39,7 +39,7 @@ public sealed class HealthTests : IDisposable
             { "well", "Healthy", "session with the manager at m:1" },
             { "stopped", "Unhealthy", "the node is not running: Stopped" },
             { "no session", "Unhealthy", "no session with a manager: refused" },
-            { "no leader", "Unhealthy", "this manager can reach no leader" },
+            { "no leader", "Unhealthy", "this manager cannot reach a leader" },
             { "expired", "Unhealthy", "the node's certificate expired 00:01:00 ago: nobody answers" },
             { "a quarter left, renewals fail", "Healthy", "session with the manager at m:1" },
             {
@@ -48,20 +48,20 @@ public sealed class HealthTests : IDisposable
                 "the node's certificate expires in 22.00:00:00 and could not be renewed: nobody answers"
             },
             { "less than a quarter left, not tried yet", "Healthy", "session with the manager at m:1" },
-            { "one of three managers", "Degraded", "the node knows only 1 of 3 managers. Do not stop a manager now" },
+            { "one of three managers", "Degraded", "the node knows only 1 of 3 managers. Do not stop any manager now" },
             {
                 "replaces a manager",
                 "Degraded",
-                "this node has not yet replaced the manager that had its address. Do not stop a manager now"
+                "this node has not yet replaced the manager that had its address. Do not stop any manager now"
             },
             { "disk full", "Degraded", "the disk is full" },
-            { "lagging", "Degraded", "this manager is lagging behind and is installing a snapshot. Do not stop a manager now" },
+            { "lagging", "Degraded", "this manager is lagging behind and is installing a snapshot. Do not stop any manager now" },
             { "not declared", "Degraded", "the port is taken" },
             { "executor unable", "Degraded", "executor docker: the engine does not answer" },
             {
                 "executor unable and no leader",
                 "Unhealthy",
-                "this manager can reach no leader; executor docker: the engine does not answer"
+                "this manager cannot reach a leader; executor docker: the engine does not answer"
             },
         };
 

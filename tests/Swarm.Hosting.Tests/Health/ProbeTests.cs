@@ -32,7 +32,7 @@ public sealed class ProbeTests
 
         await Eventually.TrueAsync("the host is ready", async () => await GetAsync(http, "ready") == "200 ready\n");
         database = HealthStatus.Unhealthy;
-        Assert.Equal("503 not ready: the health check 'database' has failed\n", await GetAsync(http, "ready"));
+        Assert.Equal("503 not ready: health check 'database' failed\n", await GetAsync(http, "ready"));
         app.Lifetime.StopApplication();
         Assert.Equal("503 not ready: the host is stopping\n", await GetAsync(http, "ready"));
         Assert.Equal("200 live\n", await GetAsync(http, "live"));

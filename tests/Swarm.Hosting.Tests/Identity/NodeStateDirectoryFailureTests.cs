@@ -27,7 +27,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Contains("cannot create the state directory", e.Message, StringComparison.Ordinal);
-        Assert.Contains("Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)", e.Message, StringComparison.Ordinal);
+        Assert.Contains("Set a different --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
         SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), Issuer));
 
-        Assert.Contains("this user cannot write to the state directory", e.Message, StringComparison.Ordinal);
+        Assert.Contains("the current user cannot write to the state directory", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
         SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(_temporary.At("state"), Issuer));
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
-        Assert.Contains("is in use by another node of this process", e.Message, StringComparison.Ordinal);
+        Assert.Contains("is in use by another node in this process", e.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("systemctl", e.Message, StringComparison.Ordinal);
 
         first.Dispose();
@@ -62,7 +62,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
         SwarmException e = Assert.Throws<SwarmException>(() => state.Load(ClusterCa.Create(Issuer, Now).CreateToken()));
 
-        Assert.Contains("belongs to another cluster than the join token", e.Message, StringComparison.Ordinal);
+        Assert.Contains("belongs to a different cluster than the join token", e.Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -143,7 +143,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
         SwarmException e = Assert.Throws<SwarmException>(() => state.Load(null));
 
-        Assert.Matches("are damaged: .* no valid signature .* Restore the files", e.Message);
+        Assert.Matches("are corrupt: .* does not have a valid (self-)?signature.* Restore the files", e.Message);
     }
 
     [Fact]

@@ -10,10 +10,10 @@ public sealed class LoadMachineTests
 
     [Theory]
     [InlineData(0.9, 0.9, 1, 0.4, 10, "")]
-    [InlineData(2, 0, 0.01, 0, 0, "work has waited 2.0 s for the thread pool, because code of the application blocks its threads")]
-    [InlineData(2, 0, 0.9, 0, 0, "because its threads use the CPU")]
+    [InlineData(2, 0, 0.01, 0, 0, "work has been waiting 2.0 s for the thread pool because application code is blocking its threads")]
+    [InlineData(2, 0, 0.9, 0, 0, "because its threads are CPU-bound")]
     [InlineData(2, 0, 0.1, 0, 10, "because the process has reached its CPU limit")]
-    [InlineData(0, 3, 0, 0, 0, "has waited 3.0 s for the disk")]
+    [InlineData(0, 3, 0, 0, 0, "has been waiting 3.0 s for the disk")]
     [InlineData(2, 3, 1, 0.8, 10, "the garbage collector paused this process for 0.8 s")]
     public void Sample_NamesTheCause(double pool, double write, double cpu, double gc, long throttled, string expected)
     {
@@ -24,8 +24,8 @@ public sealed class LoadMachineTests
     }
 
     [Theory]
-    [InlineData(0.9, 0.1, "blocks its threads")]
-    [InlineData(0.05, 1, "use the CPU")]
+    [InlineData(0.9, 0.1, "is blocking its threads")]
+    [InlineData(0.05, 1, "are CPU-bound")]
     public void StatesOfTheThreads_CountMoreThanTheCpuTime(double cpu, double runnable, string expected)
     {
         Add(2, used: new ProcessUsage(TimeSpan.FromSeconds(cpu), TimeSpan.Zero, 0) { RunnableShare = runnable });

@@ -38,7 +38,7 @@ public sealed class LimitedLoggerFactoryTests : IDisposable
 
         int count = _lines.Lines.Count(static l => l.Contains("always the same", StringComparison.Ordinal));
         Assert.InRange(count, 100, 160);
-        Assert.Contains(_lines.Lines, static l => l.Contains("appears only once in 10 minutes", StringComparison.Ordinal));
+        Assert.Contains(_lines.Lines, static l => l.Contains("logged only once every 10 minutes", StringComparison.Ordinal));
         Assert.Contains(_lines.Lines, static l => l.Contains("another reason", StringComparison.Ordinal));
     }
 

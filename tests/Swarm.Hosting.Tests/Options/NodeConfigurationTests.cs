@@ -24,14 +24,14 @@ public sealed class NodeConfigurationTests
     [InlineData("Leases:Duration=6s", "'Swarm:Leases' is unknown")]
     [InlineData("Cluster=a", "'Swarm:Cluster' must be a section")]
     [InlineData("Peers=", "'Swarm:Peers' is empty")]
-    [InlineData("Addresses:Listen:0=a", "'Swarm:Addresses:Listen' must have one value")]
-    [InlineData("Cluster:Managers=three", "'Swarm:Cluster:Managers' must be a whole number")]
-    [InlineData("Cluster:MinPeers=", "'Swarm:Cluster:MinPeers' must be a whole number")]
+    [InlineData("Addresses:Listen:0=a", "'Swarm:Addresses:Listen' must be a single value")]
+    [InlineData("Cluster:Managers=three", "'Swarm:Cluster:Managers' must be an integer")]
+    [InlineData("Cluster:MinPeers=", "'Swarm:Cluster:MinPeers' must be an integer")]
     [InlineData("Tasks:AllowExec=", "'Swarm:Tasks:AllowExec' must be true or false")]
-    [InlineData("StartTimeout=30", "'Swarm:StartTimeout' must be a time")]
+    [InlineData("StartTimeout=30", "'Swarm:StartTimeout' must be a duration")]
     [InlineData("Placement:Rebalance=7", "'Swarm:Placement:Rebalance' must be one of")]
     [InlineData("Placement:EngineLabels=zone", "'Swarm:Placement:EngineLabels' must be a section")]
-    [InlineData("Secret=" + PeersTests.Secret, "Secret is set, but Peers is empty")]
+    [InlineData("Secret=" + PeersTests.Secret, "Secret is set but Peers is empty")]
     public void Read_WrongKeyOrValue_NamesTheKey(string keys, string words) =>
         Assert.Contains(words, Assert.Throws<SwarmException>(() => Read(keys).Validate()).Message, StringComparison.Ordinal);
 

@@ -17,7 +17,7 @@ public sealed class SwarmNodeOptionsTests
         {
             { "state", "the state directory is missing" },
             { "no token", "the join token for 127.0.0.1:4242 is missing. Run 'swarmctl cluster inspect default'" },
-            { "no address", "there is a join token, but no address of a manager to join" },
+            { "no address", "a join token is set, but the address of the manager to join is missing" },
             { "bad token", "join token" },
             {
                 "join address",
@@ -35,13 +35,13 @@ public sealed class SwarmNodeOptionsTests
                 "advertise",
                 "':4242' is not an address of the form HOST:PORT (--advertise-remote-api, in C#: SwarmNodeOptions.Addresses.Advertise)"
             },
-            { "socket", "the path of the control socket has 108 bytes, but the limit is 107" },
+            { "socket", "the control socket path is 108 bytes, but the limit is 107" },
             { "timeout", "StartTimeout must be greater than zero" },
             { "even managers", "SwarmNodeOptions.Cluster.Managers is 2. Set it to 0, 1, 3, 5 or 7" },
             { "many managers", "SwarmNodeOptions.Cluster.Managers is 9. Set it to 0, 1, 3, 5 or 7" },
             { "pools", "the address pools 10.0.0.0/8 and 10.20.0.0/16 overlap: use separate ranges" },
             { "subnet size", "subnet size is out of range: 31" },
-            { "data path port", "the port for traffic between tasks must be from 1024 to 49151, but it is 80" },
+            { "data path port", "the data path port must be from 1024 to 49151, but is 80" },
         };
 
     [Fact]

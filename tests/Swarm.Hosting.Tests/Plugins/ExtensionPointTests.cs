@@ -65,7 +65,7 @@ public sealed class ExtensionPointTests : IDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.Equal("two controllers have the name 'greeter'. Return another name from IController.Name.", e.Message);
+        Assert.Equal("two controllers are named 'greeter'. Return a unique name from IController.Name.", e.Message);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class ExtensionPointTests : IDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains("another plugin already has the name \"rejection\"", e.Message, StringComparison.Ordinal);
+        Assert.Contains("the name \"rejection\" of plugin", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public sealed class FeatureApiTests
 
         foreach (CallInvoker reader in managers.Select(m => world.Connect(m, isReadOnly: true)))
         {
-            Fails(StatusCode.PermissionDenied, "may only read", () => world.Add("x", reader));
+            Fails(StatusCode.PermissionDenied, "a read-only client", () => world.Add("x", reader));
         }
     }
 
@@ -211,7 +211,7 @@ public sealed class FeatureApiTests
         Assert.NotNull(world.State.Get<Resource>("later")!.Payload);
 
         void IsReserved<T>(Func<AsyncUnaryCall<T>> call) =>
-            Fails(StatusCode.FailedPrecondition, "only the managers", () => world.Call(call));
+            Fails(StatusCode.FailedPrecondition, "are maintained by the managers", () => world.Call(call));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ public sealed class AddReplicatedTests : IDisposable
                 );
 
                 Assert.Contains("InvalidOperationException: no paper", e.Message, StringComparison.Ordinal);
-                Assert.Contains(_host.Lines, static l => Regex.IsMatch(l, "^Error: the task broken.1.* has failed no paper$"));
+                Assert.Contains(_host.Lines, static l => Regex.IsMatch(l, "^Error: task broken.1.* failed no paper$"));
             }
         );
 
@@ -106,10 +106,10 @@ public sealed class AddReplicatedTests : IDisposable
     {
         await RunVersionAsync("1.1.0", replicas: 1, async client => await ScaleAsync(client, 2));
         await RunVersionAsync("1.1.0", replicas: 1, async client => Assert.Equal(2UL, await ReplicasAsync(client)));
-        Assert.DoesNotContain(_host.Lines, static l => l.Contains("the program declares", StringComparison.Ordinal));
+        Assert.DoesNotContain(_host.Lines, static l => l.Contains("the application declares", StringComparison.Ordinal));
 
         await RunVersionAsync("1.1.0", replicas: 3, async client => Assert.Equal(2UL, await ReplicasAsync(client)));
-        Assert.Contains(_host.Lines, static l => l.Contains("with a new spec, but with the same version 1.1.0", StringComparison.Ordinal));
+        Assert.Contains(_host.Lines, static l => l.Contains("with a new spec but the same version 1.1.0", StringComparison.Ordinal));
 
         await RunVersionAsync("2.0.0", replicas: 3, async client => Assert.Equal(3UL, await ReplicasAsync(client)));
         await RunVersionAsync("1.1.0", replicas: 1, async client =>
@@ -128,7 +128,7 @@ public sealed class AddReplicatedTests : IDisposable
         await RunVersionAsync(version, replicas: 3, async client => Assert.Equal(3UL, await ReplicasAsync(client)));
 
         await RunVersionAsync(version, replicas: 5, async client => Assert.Equal(5UL, await ReplicasAsync(client)));
-        Assert.Contains(_host.Lines, l => l.Contains($"to the settings of this program (version {version})", StringComparison.Ordinal));
+        Assert.Contains(_host.Lines, l => l.Contains($"to match this application (version {version})", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -193,7 +193,7 @@ public sealed class AddReplicatedTests : IDisposable
 
         ArgumentException e = Assert.Throws<ArgumentException>(() => node.AddReplicated<Greeter>("greeter", version: "next"));
 
-        Assert.Contains("'next' is not a version", e.Message, StringComparison.Ordinal);
+        Assert.Contains("'next' is not a valid version", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -207,8 +207,8 @@ public sealed class AddReplicatedTests : IDisposable
         );
 
         Assert.Equal((SwarmErrorCode.InvalidArgument, Swarm.Core.SpecRules.NameForm.Id), (name.Code, name.Reason));
-        Assert.StartsWith("the service 'my greeter' of AddReplicated is not valid: ", name.Message, StringComparison.Ordinal);
-        Assert.StartsWith("the service 'greeter' of AddReplicated is not valid: ", constraint.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the service 'my greeter' passed to AddReplicated is not valid: ", name.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the service 'greeter' passed to AddReplicated is not valid: ", constraint.Message, StringComparison.Ordinal);
     }
 
     private static async Task<ulong> ReplicasAsync(SwarmClient client) =>

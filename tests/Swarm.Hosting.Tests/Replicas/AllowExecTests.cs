@@ -14,8 +14,8 @@ public sealed class AllowExecTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Theory]
-    [InlineData(true, "tasks of the runtime 'inproc' cannot run more programs")]
-    [InlineData(false, "this node does not allow programs in its tasks")]
+    [InlineData(true, "tasks with runtime 'inproc' cannot execute commands")]
+    [InlineData(false, "this node does not allow exec in its tasks")]
     public async Task Exec_InWorkOfTheHost_IsRejectedWithTheReason(bool isAllowed, string reason)
     {
         CancellationToken cancellationToken = TestContext.Current.CancellationToken;

@@ -104,7 +104,7 @@ public sealed class SharedConfigTests
         await cluster.LoseQuorumAsync();
         await cluster.RestartAsync(cluster.Nodes[^1]);
         Assert.All([cluster.Nodes[0], cluster.Nodes[^1]], static node => Assert.Equal("red", GetColor(node)));
-        Assert.Contains(_log, static line => line.Contains("cannot read the config flags", StringComparison.Ordinal));
+        Assert.Contains(_log, static line => line.Contains("failed to read the config flags", StringComparison.Ordinal));
 
         await cluster.StartAsync(cluster.Nodes[1]);
         await cluster.StartAsync(cluster.Nodes[2]);
@@ -120,7 +120,7 @@ public sealed class SharedConfigTests
         AssertAll(cluster, "local", HealthStatus.Healthy);
 
         await SetAsync(cluster, "");
-        Assert.Contains("has thrown an exception", cluster.Nodes[^1].GetHealth().Description, StringComparison.Ordinal);
+        Assert.Contains("threw an exception", cluster.Nodes[^1].GetHealth().Description, StringComparison.Ordinal);
 
         await SetAsync(cluster, "blue");
         AssertAll(cluster, "blue", HealthStatus.Healthy);

@@ -140,7 +140,7 @@ public sealed class KubernetesTests
             Task.FromResult(
                 shop.Log.Split('\n')
                     .Any(line =>
-                        line.Contains(leaving, StringComparison.Ordinal) && line.Contains("this manager stops", StringComparison.Ordinal)
+                        line.Contains(leaving, StringComparison.Ordinal) && line.Contains("this manager is stopping", StringComparison.Ordinal)
                     )
             )
         );
@@ -163,7 +163,7 @@ public sealed class KubernetesTests
 
         await shop.KillAsync(await shop.GetPodsAsync());
         await shop.WaitForPodsAsync(3);
-        Assert.Equal(2, shop.Log.Split("its stored objects are lost: add them again").Length - 1);
+        Assert.Equal(2, shop.Log.Split("its stored objects are lost and must be recreated").Length - 1);
     }
 
     [Fact]

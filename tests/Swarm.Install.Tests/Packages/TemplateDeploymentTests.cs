@@ -27,7 +27,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         const string Swarmctl = "kubectl exec service/my-shop -- dotnet swarmctl/swarmctl.dll";
         Assert.Contains("reminder-7", await lab.RunAsync($"{Swarmctl} work ps sendreminder"), StringComparison.Ordinal);
         ToolResult recovery = await lab.ControlAsync("run", "bash", "-c", $"{Swarmctl} cluster recover");
-        Assert.Contains("needs no recovery", recovery.Error, StringComparison.Ordinal);
+        Assert.Contains("does not need recovery", recovery.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -19,7 +19,11 @@ public sealed class PausedHostTests : IDisposable
 
     private static readonly string[] Sql =
     [
-        .. RepositoryFile.Read("docs/guides/leader-only.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0]),
+        .. RepositoryFile
+            .Read("docs/guides/locks-and-leader-election.md")
+            .Split("```sql")
+            .Skip(1)
+            .Select(static part => part.Split("```")[0]),
     ];
 
     private readonly LogRecorder _log = new();

@@ -144,7 +144,7 @@ public sealed class ScheduleTests : IDisposable
         _world.RunFor(60);
 
         Assert.Equal(10, _world.Mails.Count);
-        Assert.Contains("the previous run had not ended", Find("a")!.Problem, StringComparison.Ordinal);
+        Assert.Contains("the previous run was still in progress", Find("a")!.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -242,7 +242,7 @@ public sealed class ScheduleTests : IDisposable
 
     // Hangfire#2352
     [Theory]
-    [InlineData("nightly", "UTC", "is not a cron expression")]
+    [InlineData("nightly", "UTC", "is not a valid cron expression")]
     [InlineData("0 0 12 ? * 2", "UTC", "UseCronDialect")]
     [InlineData("0 15 0/1 1/1 * ? 27", "UTC", "from 1970 to 2199")]
     [InlineData("@every 500ms", "UTC", "use whole seconds")]

@@ -151,7 +151,7 @@ public sealed class RepairTests : IAsyncDisposable
             other.Bind(new IPEndPoint(IPAddress.Any, OverlayHosts.PublishedPort));
             other.Listen();
             Exception failure = Assert.Single(host.Networking.Apply(_hosts.Desired(host)).Failures);
-            string said = $"Port {OverlayHosts.PublishedPort}/tcp of this host is not published: another program uses it";
+            string said = $"Port {OverlayHosts.PublishedPort}/tcp is not published on this host: it is in use by another process";
             Assert.Contains(said, failure.Message, StringComparison.Ordinal);
             using Socket client = host.Namespace.Run(static () =>
                 new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)

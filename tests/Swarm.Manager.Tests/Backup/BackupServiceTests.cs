@@ -347,7 +347,7 @@ public sealed class BackupServiceTests
             to,
             await from.SaveAsync(),
             SwarmErrorCode.FailedPrecondition,
-            "shop of the backup does not fit into this cluster (service own is already published at shop.example/API",
+            "shop in the backup conflicts with this cluster (service own is already published at shop.example/API",
             merge: true
         );
 
@@ -397,9 +397,9 @@ public sealed class BackupServiceTests
         for (int i = 0; i < parts.Count; i++)
         {
             // Test a missing end, a missing part, a repeated part, and a part with a changed byte.
-            await RejectedAsync(to, parts[..i], SwarmErrorCode.InvalidArgument, "incomplete or damaged");
-            await RejectedAsync(to, [.. parts[..i], .. parts[(i + 1)..]], SwarmErrorCode.InvalidArgument, "incomplete or damaged");
-            await RejectedAsync(to, [.. parts[..i], parts[i], .. parts[i..]], SwarmErrorCode.InvalidArgument, "incomplete or damaged");
+            await RejectedAsync(to, parts[..i], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");
+            await RejectedAsync(to, [.. parts[..i], .. parts[(i + 1)..]], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");
+            await RejectedAsync(to, [.. parts[..i], parts[i], .. parts[i..]], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");
             BackupPart changed = parts[i].Clone();
             switch (changed.PartCase)
             {
@@ -416,7 +416,7 @@ public sealed class BackupServiceTests
                     break;
             }
 
-            await RejectedAsync(to, [.. parts[..i], changed, .. parts[(i + 1)..]], SwarmErrorCode.InvalidArgument, "incomplete or damaged");
+            await RejectedAsync(to, [.. parts[..i], changed, .. parts[(i + 1)..]], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");
         }
 
         Assert.Same(before, to.State);

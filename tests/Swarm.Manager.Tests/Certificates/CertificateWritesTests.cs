@@ -74,7 +74,7 @@ public sealed class CertificateWritesTests
 
     [Fact]
     public void Join_TokenWithAnotherSecret_IsRejectedAsWrongOrReplaced() =>
-        AssertRejected(JoinToken.Create(_ca.CertificatePem, new byte[16]).Text, "this token is wrong or was replaced");
+        AssertRejected(JoinToken.Create(_ca.CertificatePem, new byte[16]).Text, "this token is invalid or has been rotated");
 
     [Fact]
     public void Join_TokenOfAnotherCluster_IsRejectedAsSuch() =>
@@ -124,7 +124,7 @@ public sealed class CertificateWritesTests
         );
 
         Assert.Equal(SwarmErrorCode.NotFound, e.Code);
-        Assert.Contains("Join again with a token", e.Message, StringComparison.Ordinal);
+        Assert.Contains("Rejoin with a join token", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

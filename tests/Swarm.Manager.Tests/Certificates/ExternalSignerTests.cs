@@ -38,7 +38,7 @@ public sealed class ExternalSignerTests
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => SignAsync(_ => (node, role, cluster)));
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, rejected.Code);
-        Assert.Equal($"{Second} issued a certificate with another subject. Check the settings of this authority", rejected.Message);
+        Assert.Equal($"{Second} issued a certificate with a different subject. Check the external CA's configuration", rejected.Message);
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class ExternalSignerTests
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => CrossSignAsync(otherPem));
 
         Assert.Equal(issuer.ReadAuthority(next.CertificatePem).PublicKey, issuer.ReadAuthority(cross).PublicKey);
-        Assert.Equal($"{First} signed the new root certificate with another subject", rejected.Message);
+        Assert.Equal($"{First} signed the new root certificate with a different subject", rejected.Message);
 
         Task<ByteString> CrossSignAsync(ByteString signed) =>
             new ExternalSigner(new Authority((_, _) => issuer.CrossSign(current, signed)), issuer).CrossSignAsync(

@@ -55,7 +55,11 @@ public sealed class ManagerConsensusTests
 
         using ManagerDisk disk = manager.Directory.OpenLog(keys)!;
 
-        Assert.StartsWith($"{log}: the last 8 bytes are incomplete and were removed", Assert.Single(disk.Losses), StringComparison.Ordinal);
+        Assert.StartsWith(
+            $"{log}: the last 8 bytes were incomplete and have been truncated",
+            Assert.Single(disk.Losses),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

@@ -78,7 +78,7 @@ public sealed class AttachmentTests
 
         var error = await Assert.ThrowsAsync<SwarmException>(() => AttachAsync(harness, Back()));
         Assert.Equal(SwarmErrorCode.ResourceExhausted, error.Code);
-        Assert.Contains("has 2 containers in networks", error.Message, StringComparison.Ordinal);
+        Assert.Contains("has reached the limit of 2 containers", error.Message, StringComparison.Ordinal);
 
         // The container has ended, but its node did not detach it.
         await harness.Writer.SubmitAsync(

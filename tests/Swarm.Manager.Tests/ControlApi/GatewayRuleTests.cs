@@ -132,18 +132,18 @@ public sealed class GatewayRuleTests
 
         (Func<Task> Call, string Text)[] cases =
         [
-            (() => harness.CreateServiceAsync(Published("shop", "https://shop.example")), "is not a host name"),
+            (() => harness.CreateServiceAsync(Published("shop", "https://shop.example")), "is not a valid host name"),
             (
                 () => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "missing")),
-                "there is no secret missing"
+                "secret missing does not exist"
             ),
             (
                 () => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "other")),
-                "no certificate for shop.example"
+                "does not contain a certificate and matching key for shop.example"
             ),
-            (() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "http://ca.example"), "use an address with HTTPS"),
-            (() => SetAsync(harness, cluster, AcmeSettings.ContactLabel, "admin"), "use one e-mail address"),
-            (() => SetAsync(harness, cluster, AcmeSettings.RootLabel, "root.pem"), "use certificates in PEM"),
+            (() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "http://ca.example"), "use an HTTPS URL"),
+            (() => SetAsync(harness, cluster, AcmeSettings.ContactLabel, "admin"), "use a single email address"),
+            (() => SetAsync(harness, cluster, AcmeSettings.RootLabel, "root.pem"), "use PEM certificates"),
         ];
 
         foreach ((Func<Task> call, string text) in cases)

@@ -21,7 +21,7 @@ public sealed class ManagerFeatureTests
         spec.Task.Container.Image = "nginx:2";
 
         // The feature would reject this label.
-        spec.Annotations.Labels[GatewayLabels.Host] = "not a host name";
+        spec.Annotations.Labels[GatewayLabels.Host] = "not a valid host name";
         var request = new UpdateServiceRequest
         {
             ServiceId = id,

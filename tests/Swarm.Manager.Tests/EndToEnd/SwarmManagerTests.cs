@@ -225,7 +225,7 @@ public sealed class SwarmManagerTests
         RpcException e = Assert.Throws<RpcException>(() => world.Do(node.Mailbox, () => node.JoinAsync(token)));
 
         Assert.Equal(StatusCode.InvalidArgument, e.StatusCode);
-        Assert.Contains("replaced", e.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains("has been rotated", e.Status.Detail, StringComparison.Ordinal);
         Assert.Single(world.State.All<Node>());
     }
 

@@ -26,7 +26,7 @@ public sealed class AcmeClientTests : IDisposable
         await RespondAsync(429, """{"type":"urn:ietf:params:acme:error:rateLimited","detail":"too many\nrequests."}""", retryAfter);
 
         Assert.Equal(
-            new AcmeResult("", "a limit of the authority is reached: too many requests", TimeSpan.FromHours(2), IsRateLimit: true),
+            new AcmeResult("", "a CA rate limit was reached: too many requests", TimeSpan.FromHours(2), IsRateLimit: true),
             await order
         );
     }
@@ -38,7 +38,7 @@ public sealed class AcmeClientTests : IDisposable
         await RespondAsync(200, "{}");
 
         Assert.Equal(
-            "the clock of the leader shows 2030-03-01 00:00:00Z, but the clock of the authority 2030-01-01 00:00:00Z. Correct the clocks of the managers",
+            "the leader's clock shows 2030-03-01 00:00:00Z, but the CA's clock shows 2030-01-01 00:00:00Z. Correct the managers' clocks",
             (await order).Error
         );
     }
@@ -116,7 +116,7 @@ public sealed class AcmeClientTests : IDisposable
             await RespondWithOrderAsync("ready");
         }
 
-        Assert.StartsWith("the leader cannot reach the authority", (await order).Error, StringComparison.Ordinal);
+        Assert.StartsWith("the leader cannot reach the CA", (await order).Error, StringComparison.Ordinal);
         Assert.Equal("/finalize /created /finalize /created /finalize /created", string.Join(' ', _paths));
     }
 

@@ -36,11 +36,11 @@ public sealed class HostCertificatePlannerTests
     }
 
     [Theory]
-    [InlineData("*.shop.public", "names with *")]
+    [InlineData("*.shop.public", "wildcard names")]
     [InlineData("192.0.2.1", "addresses")]
-    [InlineData("shop.example.com", "private names")]
-    [InlineData("example.com", "private names")]
-    [InlineData("intranet", "private names")]
+    [InlineData("shop.example.com", "private or example domains")]
+    [InlineData("example.com", "private or example domains")]
+    [InlineData("intranet", "private or example domains")]
     public void Plan_NameThatCannotGetACertificate_IsNeverRequested(string host, string text)
     {
         Publish(host);
@@ -134,7 +134,7 @@ public sealed class HostCertificatePlannerTests
 
         PutOwn(2, "a password");
         Assert.Equal("own-1", Store(Plan(Start)).SecretId);
-        Assert.StartsWith("secret own.v2 has no certificate for shop.public", Plan(Start).Problem, StringComparison.Ordinal);
+        Assert.StartsWith("secret own.v2 does not contain a certificate and matching key for shop.public", Plan(Start).Problem, StringComparison.Ordinal);
 
         PutOwn(3, TestCertificates.Create(Host, Start));
         Assert.Equal("own-3", Plan(Start).SecretId);
@@ -153,12 +153,12 @@ public sealed class HostCertificatePlannerTests
         PutOwn(2, TestCertificates.Create(Host, Start, key => key[position] ^= 2));
 
         Assert.Equal("own-1", Plan(Start).SecretId);
-        Assert.StartsWith("secret own.v2 has no certificate for shop.public", Plan(Start).Problem, StringComparison.Ordinal);
+        Assert.StartsWith("secret own.v2 does not contain a certificate and matching key for shop.public", Plan(Start).Problem, StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData(-91, "valid only until", "own-1")]
-    [InlineData(1, "valid only from", "own-2")]
+    [InlineData(1, "not valid until", "own-2")]
     public void Plan_OwnCertificateIsNotValidNow_DoesNotReplaceAValidCertificate(int days, string problem, string later)
     {
         Publish(Host, "own");

@@ -98,7 +98,7 @@ public sealed partial class LogBrokerMachineTests
 
         MaxPassConnect();
 
-        Assert.Equal(["node n1 is not connected. The logs of its tasks are missing"], Texts());
+        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
         Assert.Null(Assert.Contains(Reader, _closed));
         Assert.Null(_machine.NextTimer);
     }

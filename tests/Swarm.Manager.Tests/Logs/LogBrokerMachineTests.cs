@@ -84,7 +84,7 @@ public sealed partial class LogBrokerMachineTests
 
         Subscribe();
 
-        Assert.Equal(["task web.1.t1 has no log lines yet, because it waits for a node"], Texts());
+        Assert.Equal(["task web.1.t1 has no logs yet because it is waiting for a node"], Texts());
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
@@ -101,7 +101,7 @@ public sealed partial class LogBrokerMachineTests
         Subscribe();
 
         Assert.Equal(101, Texts().Count);
-        Assert.Equal("30 more tasks have no log lines yet, because they wait for nodes", Texts()[^1]);
+        Assert.Equal("30 more tasks have no logs yet because they are waiting for nodes", Texts()[^1]);
     }
 
     [Fact]
@@ -228,7 +228,7 @@ public sealed partial class LogBrokerMachineTests
         Publish("n1", Line("after"));
 
         Assert.Equal(accepted + 2, _lines.Count);
-        Assert.Contains("… 7 lines dropped, because this reader was too slow", Texts());
+        Assert.Contains("… 7 lines dropped because this reader was too slow", Texts());
         Assert.Equal("after", Texts()[^1]);
         Assert.DoesNotContain("lost", Texts());
     }
@@ -250,7 +250,7 @@ public sealed partial class LogBrokerMachineTests
         Drain(Reader);
 
         Assert.InRange(_lines.Sum(line => line.CalculateSize()), 32 * 1024, 96 * 1024);
-        Assert.Contains(Texts(), text => text.EndsWith("lines dropped, because this reader was too slow", StringComparison.Ordinal));
+        Assert.Contains(Texts(), text => text.EndsWith("lines dropped because this reader was too slow", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -67,7 +67,7 @@ public sealed class ImageRequestsMachineTests
         _machine.OnTimer(_state.Now);
         Drain();
 
-        Assert.Contains("use 'docker load'", Failure(id).Message, StringComparison.Ordinal);
+        Assert.Contains("Use 'docker load'", Failure(id).Message, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -97,7 +97,7 @@ public sealed class ImageRequestsMachineTests
         _machine.StopLeading();
         Drain();
 
-        Assert.Contains("Repeat it", Failure(id).Message, StringComparison.Ordinal);
+        Assert.Contains("leader changed. Try again", Failure(id).Message, StringComparison.Ordinal);
         Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => Start("containers")).Code);
     }
 

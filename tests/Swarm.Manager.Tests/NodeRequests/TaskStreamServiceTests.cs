@@ -30,11 +30,11 @@ public sealed class TaskStreamServiceTests
         {
             {
                 new ExecStart { TaskId = "t1" },
-                "name a program"
+                "specify a program"
             },
             {
                 new ExecStart { TaskId = "t1", Command = { "" } },
-                "name a program"
+                "specify a program"
             },
             {
                 new ExecStart { TaskId = "t1", Command = { "sh", "a\0b" } },

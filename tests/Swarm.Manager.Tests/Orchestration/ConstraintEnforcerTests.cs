@@ -131,7 +131,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
 
         string first = Wait(id, "n1");
         Assert.Equal(
-            (TaskState.Rejected, "assigned node cannot start the task now"),
+            (TaskState.Rejected, "assigned node cannot start the task right now"),
             (_world.Get(first).ObservedState(), _world.Get(first).Status.Err)
         );
         string second = Wait(id, "n2");

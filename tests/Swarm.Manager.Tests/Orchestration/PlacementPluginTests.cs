@@ -91,7 +91,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         var error = Assert.Throws<ArgumentException>(static () =>
             OrchestrationControllers.Default([new LicencePlugin(), new LicencePlugin()])
         );
-        Assert.Contains("another plugin already has the name \"licences\"", error.Message, StringComparison.Ordinal);
+        Assert.Contains("the name \"licences\" of plugin", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

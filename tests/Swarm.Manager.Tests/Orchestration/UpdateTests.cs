@@ -201,7 +201,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
         _world.Advance(2);
         UpdateStatus status = _world.Service(id).UpdateStatus;
         Assert.Equal(State.Paused, status.State);
-        Assert.Contains("did not run within 00:10:00", status.Message, StringComparison.Ordinal);
+        Assert.Contains("did not start within 00:10:00", status.Message, StringComparison.Ordinal);
         Assert.Equal(2, Updated(id, "web:1"));
     }
 

@@ -182,7 +182,7 @@ public sealed class RaftToolTests
         File.Delete(directory.At(ManagerKeys.FileName));
         bytes[100] ^= 1;
         File.WriteAllBytes(log, bytes);
-        Fails(directory.Run("verify"), "Add the keys of this directory to the cipher");
+        Fails(directory.Run("verify"), "Add this directory's keys to the cipher");
         Assert.Equal(1, Swarm(["frobnicate"]).Exit);
     }
 

@@ -99,7 +99,7 @@ public sealed class AutoscalerTests
     [Fact]
     public void Decide_HugeValue_HasAShortReason() =>
         Assert.Equal(
-            (3, "queue: 1e+308 for 1 task, the target is 10 for each task. This needs more tasks, but the maximum is 3"),
+            (3, "queue: 1e+308 for 1 task, target is 10 per task. This needs more tasks, but the maximum is 3"),
             new Autoscaler(1, Start).Decide(
                 new(1, 3, [Queue], TimeSpan.Zero, ""),
                 1,

@@ -24,7 +24,7 @@ public sealed class VxlanEncryptionTests
         Assert.Equal(expected, VxlanEncryption.GetSpi(IPAddress.Parse(source), IPAddress.Parse(destination), tag));
 
     [Theory]
-    [InlineData(93, "this kernel does not support ESP, which encrypted networks need. ")]
+    [InlineData(93, "this kernel does not support ESP, which encrypted networks require. ")]
     [InlineData(17, "of the kernel; ")]
     public void RejectedAssociation_WithoutSupportForEsp_SaysWhatIsMissing(int errno, string reason)
     {

@@ -29,7 +29,7 @@ public sealed class PortReservationsTests
 
         HostNetworks published = ports.Reserve(new HostNetworks(IPAddress.Loopback, [network]), failures);
 
-        Assert.StartsWith("Port 4789/udp of this host is not published", Assert.Single(failures).Message, StringComparison.Ordinal);
+        Assert.StartsWith("Port 4789/udp is not published on this host", Assert.Single(failures).Message, StringComparison.Ordinal);
         Assert.Equal(5353, Assert.Single(published.Networks[0].Ports).Port);
         Assert.Equal(4789, Assert.Single(ports.Unpublished).Port);
         using Socket tunnel = host.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));

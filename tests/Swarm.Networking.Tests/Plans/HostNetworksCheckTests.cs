@@ -41,15 +41,15 @@ public sealed class HostNetworksCheckTests
             { "Port 30000/tcp is published twice", Good with { Networks = [Back, Back with { Name = "b", Id = 5, Endpoints = [] }] } },
             { "Two networks use the link eth0 of ns1", Good with { Networks = [Back, Back with { Name = "b", Id = 5, Ports = [] }] } },
             { "is encrypted, but there are no Keys", With(Back with { IsEncrypted = true }) },
-            { "each key must have 16, 24 or 32 random bytes", Good with { Keys = [new VxlanKey(1, new byte[15])] } },
+            { "each key must be 16, 24 or 32 random bytes", Good with { Keys = [new VxlanKey(1, new byte[15])] } },
             { "two keys have the tag 1", Good with { Keys = [new VxlanKey(1, new byte[16]), new VxlanKey(1, new byte[32])] } },
-            { "use addresses of the same family", Good with { Address = IPAddress.Parse("fd00::1") } },
+            { "use the same address family", Good with { Address = IPAddress.Parse("fd00::1") } },
             { "needs its own network namespace", With(Back with { Endpoints = [Task with { Namespace = "swarm:x" }] }) },
             { "needs its own network namespace", With(Back with { Endpoints = [Task with { Namespace = "" }] }) },
             { "its number is 16777216", With(Back with { Id = 1 << 24 }) },
             { "its MTU is 575", With(Back with { Mtu = 575 }) },
             { "one IPv4 range, one IPv6 range", With(Back with { Subnets = [] }) },
-            { "the balancer of this host needs one address", With(Back with { BalancerAddresses = [] }) },
+            { "this host's load balancer needs one address", With(Back with { BalancerAddresses = [] }) },
             {
                 "10.0.2.1 of the task web.1 is not in 10.0.1.0/24",
                 With(Back with { Endpoints = [Task with { Addresses = [IPAddress.Parse("10.0.2.1")] }] })
@@ -69,10 +69,10 @@ public sealed class HostNetworksCheckTests
                 "the weight of web.1 is -1",
                 With(Back with { Services = [Web with { Backends = [Web.Backends[0] with { Weight = -1 }] }] })
             },
-            { "leads to the service db, which does not exist", With(Back with { Ports = [Back.Ports[0] with { Service = "db" }] }) },
+            { "targets service db, which does not exist", With(Back with { Ports = [Back.Ports[0] with { Service = "db" }] }) },
             { "Two networks use the link ext1 of the host", With(Back with { Endpoints = [External("a", 21), External("b", 22)] }) },
             {
-                "For all addresses of the host, set HostAddress to null",
+                "To publish it on all host addresses, set HostAddress to null",
                 With(Back with { Ports = [Back.Ports[0] with { HostAddress = IPAddress.Any }] })
             },
             { "needs a protocol (TCP, UDP or SCTP)", With(Back with { Ports = [Back.Ports[0] with { TargetPort = 0 }] }) },

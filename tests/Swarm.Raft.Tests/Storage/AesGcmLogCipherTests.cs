@@ -136,7 +136,7 @@ public sealed class AesGcmLogCipherTests : DiskTestBase
 
         LogKeyException k = Assert.Throws<LogKeyException>(() => Open(new AesGcmLogCipher(2, Two)));
         Assert.Equal((PathOf("0000000000000001.log"), 32L, 1u), (k.File, k.Offset, k.KeyId));
-        Assert.Contains("Add the keys of this directory to the cipher", k.Message, StringComparison.Ordinal);
+        Assert.Contains("Add this directory's keys to the cipher", k.Message, StringComparison.Ordinal);
     }
 
     private static byte[] Encrypt(AesGcmLogCipher cipher, string text, string place)

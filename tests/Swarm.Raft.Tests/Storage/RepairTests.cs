@@ -133,7 +133,7 @@ public sealed class RepairTests : DiskTestBase
         RaftRecovery found = Recover();
         Options.AcceptsLostEnd = false;
 
-        Assert.EndsWith("The writes from there on are lost", Assert.Single(found.Losses), StringComparison.Ordinal);
+        Assert.EndsWith("All writes from that point on were lost", Assert.Single(found.Losses), StringComparison.Ordinal);
         Assert.Equal(Text(found.State.Entries), Text(Recover().State.Entries));
     }
 

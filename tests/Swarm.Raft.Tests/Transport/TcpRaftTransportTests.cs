@@ -91,9 +91,12 @@ public sealed class TcpRaftTransportTests
 
         Assert.Contains(caller.Problems, p =>
             p.Contains($"{two.Listen}", StringComparison.Ordinal)
-            && p.Contains("this is a member of the group 'other', not of 'test'", StringComparison.Ordinal)
+            && p.Contains("this member belongs to group 'other', not 'test'", StringComparison.Ordinal)
         );
-        Assert.Contains(caller.Problems, p => p.Contains("this is member 3, but member 9 expects member 4 here", StringComparison.Ordinal));
+        Assert.Contains(
+            caller.Problems,
+            p => p.Contains("this is member 3, but member 9 expected member 4 at this address", StringComparison.Ordinal)
+        );
         await other.UntilAsync(() => other.Problems.Any(p => p.Contains("not of 'test'", StringComparison.Ordinal)));
     }
 

@@ -28,7 +28,7 @@ public sealed class InMemoryConnectionTests
         var net = new TestNetwork();
         RpcException e = Failed(net.Run(() => Call(net.Connect(), "x")));
         Assert.Equal(StatusCode.Unavailable, e.StatusCode);
-        Assert.Contains("nothing listens there", RpcErrors.ToSwarmException(e).Message, StringComparison.Ordinal);
+        Assert.Contains("nothing is listening there", RpcErrors.ToSwarmException(e).Message, StringComparison.Ordinal);
     }
 
     [Fact]

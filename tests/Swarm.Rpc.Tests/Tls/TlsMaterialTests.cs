@@ -82,8 +82,8 @@ public sealed class TlsMaterialTests
     }
 
     [Theory]
-    [InlineData("data:application/pkix-cert;base64,*", "the certificate is damaged")]
-    [InlineData("data:application/pkix-cert;base64,AAAA", "the certificate is damaged")]
+    [InlineData("data:application/pkix-cert;base64,*", "the certificate is corrupt")]
+    [InlineData("data:application/pkix-cert;base64,AAAA", "the certificate is corrupt")]
     [InlineData("http://ca.example.com/root.cer", "the certificate is not signed by a trusted root")]
     [InlineData("ROOT", "the certificate is not signed by a trusted root")]
     public void Validate_StrangerNamesAnIssuer_IsRejected(string address, string expected)

@@ -43,7 +43,7 @@ public class ContainerPlannerTests
     }
 
     [Theory]
-    [InlineData("", "contains no image")]
+    [InlineData("", "does not specify an image")]
     [InlineData("a@md5:0123456789abcdef0123456789abcdef", "not a valid digest")]
     public void Plan_BadImage_IsFatal(string image, string why)
     {
@@ -466,8 +466,8 @@ public class ContainerPlannerTests
     [Theory]
     [InlineData(MountType.Bind, "relative", "/t", "absolute host path")]
     [InlineData(MountType.Volume, "/path", "/t", "Use a bind")]
-    [InlineData(MountType.Tmpfs, "x", "/t", "tmpfs mount has no source")]
-    [InlineData(MountType.Npipe, "", "/t", "needs a source")]
+    [InlineData(MountType.Tmpfs, "x", "/t", "tmpfs mount cannot have a source")]
+    [InlineData(MountType.Npipe, "", "/t", "requires a source")]
     [InlineData(MountType.Cluster, "x", "/t", "selected no cluster volume")]
     [InlineData(MountType.Bind, "/s", "t", "target must be an absolute path")]
     [InlineData((MountType)77, "/s", "/t", "type 77 is unknown")]
@@ -524,7 +524,7 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_TwoOfOneTarget_IsRejected() =>
         Assert.Contains(
-            "have the target '/t/'",
+            "have the same target '/t/'",
             Tasks
                 .Rejection(
                     Tasks.Of(static s =>

@@ -13,11 +13,11 @@ public class VersionGatesTests
     private static readonly Dictionary<string, Func<ClusterTask>> _users = new(StringComparer.Ordinal)
     {
         ["an init process (init)"] = () => Tasks.Of(static s => s.Init = true),
-        ["labels of a volume"] = () => Volume(static o => o.Labels["a"] = "b"),
-        ["a volume driver of a mount"] = () => Volume(static o => o.DriverConfig = new Driver { Name = "local" }),
-        ["a start period of the health check"] = () =>
+        ["a volume label"] = () => Volume(static o => o.Labels["a"] = "b"),
+        ["a mount's volume driver"] = () => Volume(static o => o.DriverConfig = new Driver { Name = "local" }),
+        ["a health check start period"] = () =>
             Health(new HealthConfig { StartPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
-        ["a mount of a named pipe"] = () =>
+        ["a named pipe mount"] = () =>
             Tasks.Of(static s =>
                 s.Mounts.Add(
                     new Api.Mount
@@ -28,7 +28,7 @@ public class VersionGatesTests
                     }
                 )
             ),
-        ["a published port of protocol SCTP"] = () =>
+        ["a published SCTP port"] = () =>
             Tasks.Of(and: static t =>
                 t.Endpoint = new Endpoint
                 {
@@ -56,11 +56,11 @@ public class VersionGatesTests
                 )
             ),
         ["a bind mount that creates its source"] = () => Bind(static o => o.Createmountpoint = true),
-        ["a start interval of the health check"] = () =>
+        ["a health check start interval"] = () =>
             Health(new HealthConfig { StartInterval = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
         ["a recursive read-only bind mount"] = () => Bind(static o => o.Readonlyforcerecursive = true),
-        ["a subpath of a volume"] = () => Volume(static o => o.Subpath = "x"),
-        ["options of a tmpfs mount"] = () =>
+        ["a volume subpath"] = () => Volume(static o => o.Subpath = "x"),
+        ["a tmpfs mount option"] = () =>
             Tasks.Of(static s =>
                 s.Mounts.Add(
                     new Api.Mount
@@ -89,7 +89,11 @@ public class VersionGatesTests
                 }
 
                 TaskControllerException error = Tasks.Rejection(task, $"1.{minor}");
-                Assert.Contains($"{gate.Feature} needs Docker Engine API {gate.Since} or newer", error.Message, StringComparison.Ordinal);
+                Assert.Contains(
+                    $"{gate.Feature} requires Docker Engine API {gate.Since} or newer",
+                    error.Message,
+                    StringComparison.Ordinal
+                );
                 Assert.EndsWith($"API 1.{minor}", error.Message, StringComparison.Ordinal);
             }
         }
@@ -97,7 +101,7 @@ public class VersionGatesTests
 
     [Fact]
     public void Plan_EngineOlderThanTheOldest_IsRejected() =>
-        Assert.Contains("needs Docker Engine API 1.24", Tasks.Rejection(Tasks.Of(), "1.23").Message, StringComparison.Ordinal);
+        Assert.Contains("requires Docker Engine API 1.24", Tasks.Rejection(Tasks.Of(), "1.23").Message, StringComparison.Ordinal);
 
     private static ClusterTask Health(HealthConfig health) => Tasks.Of(spec => spec.Healthcheck = health);
 

@@ -36,7 +36,7 @@ public sealed class ConnectionWordsTests : IDisposable
         {
             socket.Bind(new UnixDomainSocketEndPoint(SocketPath));
             Assert.Contains(
-                "cannot be reached: the socket exists, but no program listens on it. Start the engine.",
+                "cannot be reached: the socket exists, but nothing is listening on it. Start the engine.",
                 await ErrorAsync(new Uri("unix://" + SocketPath)),
                 StringComparison.Ordinal
             );
@@ -47,7 +47,7 @@ public sealed class ConnectionWordsTests : IDisposable
     public async Task Describe_PortNobodyListensAt_SaysSo()
     {
         Assert.Contains(
-            "cannot be reached: no program listens on this port",
+            "cannot be reached: nothing is listening on this port",
             await ErrorAsync(new Uri($"tcp://127.0.0.1:{TestPorts.Take()}")),
             StringComparison.Ordinal
         );
@@ -58,13 +58,13 @@ public sealed class ConnectionWordsTests : IDisposable
         Of_ErrorsOfSockets_AreSaidInWordsOfEngines(
             SocketError.AccessDenied,
             OperatingSystem.IsWindows()
-                ? "permission to its pipe is denied. Add this user to the group 'docker-users'"
-                : "permission to its socket is denied. Run this program as root or as a member of the socket's group"
+                ? "permission denied on its named pipe. Add this user to the 'docker-users' group"
+                : "permission denied on its socket. Run this process as root or as a member of the socket's group"
         );
 
     [Theory]
     [InlineData(SocketError.HostNotFound, "its host name cannot be resolved")]
-    [InlineData(SocketError.TimedOut, "its host does not respond")]
+    [InlineData(SocketError.TimedOut, "its host is not responding")]
     [InlineData(SocketError.ConnectionReset, "it closed the connection")]
     public void Of_ErrorsOfSockets_AreSaidInWordsOfEngines(SocketError error, string text) =>
         Assert.StartsWith(

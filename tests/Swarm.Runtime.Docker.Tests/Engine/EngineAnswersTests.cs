@@ -31,8 +31,8 @@ public class EngineAnswersTests
     }
 
     [Theory]
-    [InlineData(null, "1.23", "is too old: it has API 1.23, but API 1.24")]
-    [InlineData("1.42", "1.41", "supports API 1.12 to 1.41, but the option ApiVersion requires 1.42")]
+    [InlineData(null, "1.23", "is too old: it supports API 1.23, but API 1.24")]
+    [InlineData("1.42", "1.41", "supports API 1.12 to 1.41, but the ApiVersion option requires 1.42")]
     public async Task Describe_NoVersionInCommon_IsRejected(string? forced, string engine, string text)
     {
         await using var fake = new FakeEngine(static call => call.JsonAsync("{}")) { ApiVersion = engine };

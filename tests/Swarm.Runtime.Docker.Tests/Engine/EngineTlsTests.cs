@@ -128,7 +128,7 @@ public sealed class EngineTlsTests : IDisposable
             }
         );
 
-        Assert.Contains("does not use TLS", await ErrorOfAsync(executor), StringComparison.Ordinal);
+        Assert.Contains("may not use TLS", await ErrorOfAsync(executor), StringComparison.Ordinal);
         await answer;
 
         async Task AnswerAsync()

@@ -47,7 +47,7 @@ public class MountsTests
         await using FakeEngine fake = Engine("1.45", static call => call.JsonAsync("""{"Id":"c1"}""", 201));
 
         Assert.Equal(
-            "options of a tmpfs mount needs Docker Engine API 1.46 or newer, but this node uses API 1.45",
+            "a tmpfs mount option requires Docker Engine API 1.46 or newer, but this node uses API 1.45",
             await ErrorAsync(fake, Memory)
         );
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
@@ -60,7 +60,7 @@ public class MountsTests
         Api.Mount mount = Memory;
         mount.TmpfsOptions.Options = "noexec";
 
-        Assert.Equal("the options of a tmpfs mount must be a JSON list of lists of strings, not 'noexec'", await ErrorAsync(fake, mount));
+        Assert.Equal("tmpfs mount options must be a JSON list of lists of strings, not 'noexec'", await ErrorAsync(fake, mount));
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 
@@ -122,7 +122,7 @@ public class MountsTests
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
 
-        Assert.StartsWith("the volume rows with the data of this task no longer exists", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the volume rows that held this task's data no longer exists", error.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 

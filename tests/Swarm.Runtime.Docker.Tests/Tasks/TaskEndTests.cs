@@ -9,7 +9,7 @@ namespace Swarm.Runtime.Docker.Tests.Engine;
 
 public class TaskEndTests
 {
-    private const string Removed = "container web.1.task1 was removed from outside";
+    private const string Removed = "container web.1.task1 was removed externally";
 
     // Another container, and the container of the task.
     private static readonly string _list = JsonSerializer.Serialize(
@@ -20,7 +20,7 @@ public class TaskEndTests
 
     [Theory]
     [InlineData(137, true, "", "task: non-zero exit (137): out of memory: it exceeded its limit")]
-    [InlineData(137, false, "", "task: non-zero exit (137): killed from outside by SIGKILL")]
+    [InlineData(137, false, "", "task: non-zero exit (137): killed externally by SIGKILL")]
     [InlineData(143, false, "", "task: non-zero exit (143)")]
     [InlineData(128, false, "exec: no such file\n", "task: non-zero exit (128): exec: no such file")]
     [InlineData(0, false, "lost", "task: non-zero exit (0): lost")]
@@ -40,7 +40,7 @@ public class TaskEndTests
         await using FakeEngine fake = Engine(OneContainer.Ended(137), memory: 4096);
 
         Assert.Equal(
-            "task: non-zero exit (137): killed from outside by SIGKILL, or because it exceeded its memory limit of 4096 bytes",
+            "task: non-zero exit (137): killed externally by SIGKILL, or because it exceeded its memory limit of 4096 bytes",
             (await EndAsync(fake)).Message
         );
         Assert.Single(fake.Calls, IsAboutMemory);
@@ -188,8 +188,8 @@ public class TaskEndTests
     }
 
     [Theory]
-    [InlineData("no answer\non port 80\n", "unhealthy container: its check ended with exit code 1: no answer on port 80")]
-    [InlineData("", "unhealthy container: its check ended with exit code 1")]
+    [InlineData("no answer\non port 80\n", "unhealthy container: the health check exited with code 1: no answer on port 80")]
+    [InlineData("", "unhealthy container: the health check exited with code 1")]
     [InlineData(null, "unhealthy container")]
     public async Task Wait_UnhealthyContainer_IsStoppedAndItsCheckToldAsReason(string? output, string text)
     {
@@ -310,12 +310,12 @@ public class TaskEndTests
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => wait);
         Assert.Equal(
-            canReadOthers ? "the Docker Engine cannot read container web.1.task1: input/output error" : "task: non-zero exit (3)",
+            canReadOthers ? "the Docker Engine cannot inspect container web.1.task1: input/output error" : "task: non-zero exit (3)",
             error.Message
         );
         Assert.Equal(canReadOthers, fake.Calls.Any(static call => call.Path == "/containers/c1/stop"));
         Assert.Single(log.Collector.GetSnapshot(), static line =>
-            line.Message.Contains("cannot read its container: input/output error", StringComparison.Ordinal)
+            line.Message.Contains("cannot inspect its container: input/output error", StringComparison.Ordinal)
         );
 
         Task AdvanceUntilAsync(Func<bool> condition) =>
@@ -404,7 +404,7 @@ public class TaskEndTests
         time.Advance(TimeSpan.FromMinutes(5));
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(Call);
 
-        Assert.Equal("the Docker Engine cannot read container web.1.task1: input/output error", error.Message);
+        Assert.Equal("the Docker Engine cannot inspect container web.1.task1: input/output error", error.Message);
         Assert.Equal(isPrepared, fake.Calls.Any(static call => call.Path == "/containers/c1/stop"));
     }
 

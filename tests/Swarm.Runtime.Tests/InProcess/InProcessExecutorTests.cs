@@ -101,7 +101,7 @@ public sealed class InProcessExecutorTests
 
         Task terminate = Run(controller.TerminateAsync);
 
-        Assert.StartsWith("the work 'stubborn' did not end within 10 s", Error(terminate)?.Message);
+        Assert.StartsWith("the work 'stubborn' did not stop within 10 s", Error(terminate)?.Message);
     }
 
     [Fact]
@@ -209,7 +209,7 @@ public sealed class InProcessExecutorTests
     [Theory]
     [InlineData(
         "missing",
-        "no work named 'missing' is registered in the program that runs this node. Call InProcessExecutor.Register with this name."
+        "no work named 'missing' is registered in this node's application. Call InProcessExecutor.Register with this name."
     )]
     public void Prepare_UnknownWork_SaysSo(string work, string reason)
     {
@@ -342,7 +342,7 @@ public sealed class InProcessExecutorTests
     {
         var options = new InProcessExecutorOptions { MaxLogLines = 0 };
         var error = Assert.Throws<ArgumentException>(options.Validate);
-        Assert.Equal("InProcessExecutorOptions.MaxLogLines must be from 1 to 1000000.", error.Message);
+        Assert.Equal("InProcessExecutorOptions.MaxLogLines must be between 1 and 1000000.", error.Message);
     }
 
     private static Task Forever(CancellationToken stop)

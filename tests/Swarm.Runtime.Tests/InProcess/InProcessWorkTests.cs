@@ -55,7 +55,7 @@ public sealed class InProcessWorkTests
         );
         Task prepared = Run(controller.PrepareAsync);
         Assert.Contains(
-            "must be from 0 to 86400 s",
+            "must be between 0 and 86400 s",
             Assert.IsType<TaskControllerException>(prepared.Exception?.InnerException).Message,
             StringComparison.Ordinal
         );

@@ -63,7 +63,7 @@ public sealed class NetworkReachTests
         };
 
         string reason = Assert.Single(Run(Tasks(1, onOurs)));
-        Assert.Contains("the tasks of network back run on Docker's workers: 1 node cannot reach them", reason, StringComparison.Ordinal);
+        Assert.Contains("tasks on network back run on Docker workers: 1 node cannot reach them", reason, StringComparison.Ordinal);
         Assert.Contains("network-not-reachable=1", _queue.ReasonFor("t1")!.Code, StringComparison.Ordinal);
 
         _queue.TaskRemoved("old");

@@ -7,10 +7,10 @@ public sealed class PluginRulesTests
     public static TheoryData<string, string> Mistakes =>
         new()
         {
-            { "Cheap Nodes", "has the name \"Cheap Nodes\"; use 1 to 63 lower-case letters, digits and hyphens" },
-            { "", "has the name \"\"" },
-            { "binpack", "another plugin already has the name \"binpack\" of TestScore" },
-            { "ready", "another plugin already has the name \"ready\"" },
+            { "Cheap Nodes", "has the invalid name \"Cheap Nodes\"; use 1 to 63 lowercase letters, digits and hyphens" },
+            { "", "has the invalid name \"\"" },
+            { "binpack", "the name \"binpack\" of plugin TestScore is already used" },
+            { "ready", "the name \"ready\" of plugin" },
         };
 
     [Theory]
@@ -23,7 +23,7 @@ public sealed class PluginRulesTests
     [InlineData(1001)]
     public void Options_WeightOutOfRange_IsRejected(int weight) =>
         Assert.Contains(
-            $"the weight {weight}; use a weight from 1 to 1000",
+            $"the invalid weight {weight}; use a weight from 1 to 1000",
             Reject(new TestScore(static _ => 0, weight)),
             StringComparison.Ordinal
         );

@@ -155,7 +155,7 @@ public sealed class ClusterVolumeTests
     public void VolumeThatThePluginHasNotCreated_GetsNoTasks()
     {
         Add("data", with: static v => v.VolumeInfo = null);
-        Assert.Contains("volume data is not created yet", Assert.Single(Run(Mounting("t", "data"))), StringComparison.Ordinal);
+        Assert.Contains("volume data has not been created yet", Assert.Single(Run(Mounting("t", "data"))), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -190,7 +190,7 @@ public sealed class ClusterVolumeTests
         string[] placed = Run([Mounting("t1", "a"), Mounting("t2", "b")], queue);
 
         Assert.Equal("n", NodeOf(placed[0]));
-        Assert.Contains("plugin nfs has its maximum number of volumes", placed[1], StringComparison.Ordinal);
+        Assert.Contains("plugin nfs has reached its volume limit", placed[1], StringComparison.Ordinal);
         Assert.Equal("n", NodeOf(Assert.Single(Run([Mounting("t3", "a")], queue))));
     }
 

@@ -77,7 +77,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
         });
 
     [Fact]
-    public void Check_TwoTasksInOneSlot_IsReported() => Reports("slot 3 of service service has 2 tasks that should run", () =>
+    public void Check_TwoTasksInOneSlot_IsReported() => Reports("slot 3 of service service has 2 tasks that should be running", () =>
         {
             Make(Task("task-1", TaskState.New, slot: 3));
             Make(Task("task-2", TaskState.New, slot: 3));
@@ -105,7 +105,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
         Make(Task("task-2", TaskState.New, slot: 3));
         _checker.Check();
 
-        Reports("slot 3 of service service has 3 tasks that should run", () => Make(Task("task-3", TaskState.New, slot: 3)));
+        Reports("slot 3 of service service has 3 tasks that should be running", () => Make(Task("task-3", TaskState.New, slot: 3)));
     }
 
     [Theory]
@@ -142,7 +142,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     }
 
     [Fact]
-    public void Check_TwoGlobalTasksOnOneNode_IsReported() => Reports("node node-1 has 2 tasks of the global service service", () =>
+    public void Check_TwoGlobalTasksOnOneNode_IsReported() => Reports("node node-1 has 2 tasks of global service service", () =>
         {
             Make(Task("task-1", TaskState.Running, slot: 0));
             Make(Task("task-2", TaskState.Running, slot: 0));
@@ -158,7 +158,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
         _checker.CheckResponse(committed);
 
         Assert.Contains(
-            "a different content",
+            "content that differs",
             Said(() => _checker.CheckResponse(committed.WithSpec(TestWorkload.Service("web", 4)))),
             StringComparison.Ordinal
         );

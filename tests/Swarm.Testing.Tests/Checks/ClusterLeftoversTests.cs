@@ -34,7 +34,7 @@ public sealed class ClusterLeftoversTests
             Task("3", TaskState.Running, TaskState.Running)
         );
 
-        Assert.Contains("has 3 tasks, but keeps only 2", found, StringComparison.Ordinal);
+        Assert.Contains("has 3 tasks, but should keep only 2", found, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -81,14 +81,14 @@ public sealed class ClusterLeftoversTests
 
         Assert.Equal(
             isReported,
-            Find(job, task)?.Contains("has a task of run 2, but keeps only 2 runs", StringComparison.Ordinal) ?? false
+            Find(job, task)?.Contains("has a task from run 2, but should keep only 2 runs", StringComparison.Ordinal) ?? false
         );
     }
 
     [Fact]
     public void Find_SpecOfARemovedService_IsReported() =>
         Assert.Contains(
-            "service gone was removed, but 1 of its earlier specs are left",
+            "service gone was removed, but 1 of its earlier specs remain",
             Find(
                 new Extension
                 {

@@ -91,7 +91,7 @@ public sealed class FaultTests
             }
         });
         Assert.StartsWith(cases, found.Message);
-        Assert.Contains("The rule: ", found.Message);
+        Assert.Contains("Requirement: ", found.Message);
     }
 
     private static ModelTarget WithoutExitCodes() => new(Fault.WaitLosesExitCode, ConformanceFeatures.Ends);

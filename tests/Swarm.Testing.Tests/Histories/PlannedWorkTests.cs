@@ -37,13 +37,13 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     {
         DrainPlan plan = Call(() => Client.Drains.PlanAsync([_node]));
         Assert.Equal(["web.1, web.2 will move to node-2. The new task starts first."], plan.Effects);
-        Assert.Equal(["db.1 stops last, and waits until you activate node-1: its data is there, in rows."], plan.Warnings);
+        Assert.Equal(["db.1 will stop last and wait until you activate node-1, which holds its data in rows."], plan.Warnings);
 
         Drain();
 
         Assert.Empty(_history.Disks["node-1"].Running);
-        Assert.Contains("web.1 runs while another node prepares its replacement.", _lines);
-        Assert.Equal(["db.1 stops.", "db.1 has stopped on node-1.", "node-1 is drained: no task runs there."], _lines[^3..]);
+        Assert.Contains("web.1 is running while another node prepares its replacement.", _lines);
+        Assert.Equal(["db.1 stops.", "db.1 has stopped on node-1.", "node-1 is drained: no tasks are running on it."], _lines[^3..]);
     }
 
     [Fact]
@@ -57,7 +57,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         string warning = Call(() => Client.Drains.PlanAsync(all)).Warnings[^1];
         Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", warning, StringComparison.Ordinal);
         string summary = Call(() => Client.Services.ExplainAsync("web")).Slots[0].Summary;
-        Assert.Contains("The previous task still runs on node-1", summary, StringComparison.Ordinal);
+        Assert.Contains("The previous task is still running on node-1", summary, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         _history.Cluster.Call(() => Client.Drains.WaitAsync(_node, this));
 
-        Assert.Single(_lines, "The drain of node-1 has reached its deadline. The remaining tasks stop now.");
+        Assert.Single(_lines, "The drain deadline for node-1 has expired. Stopping the remaining tasks.");
     }
 
     [Fact]
@@ -107,8 +107,8 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     {
         Drain();
         ServiceStory story = Call(() => Client.Services.ExplainAsync("db"));
-        Assert.Equal(["the volume rows is on node-1. A task runs only on the node with its data"], story.Data);
-        Assert.Equal("waits, because its data is on node-1 (volume rows), which is drained", story.Slots[0].Summary);
+        Assert.Equal(["the volume rows is on node-1. Tasks run only on the node that holds their data"], story.Data);
+        Assert.Equal("is waiting because its data is on node-1 (volume rows), which is drained", story.Slots[0].Summary);
         Assert.Contains("swarmctl service forget-data db", story.Slots[0].Advice, StringComparison.Ordinal);
 
         _history.Rules.GiveUp(_history.State.Get<ClusterTask>(story.Slots[0].TaskId)!);
@@ -118,7 +118,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         IReadOnlyList<LocalVolume> volumes = Call(() => Client.Volumes.ListLocalAsync());
         Assert.Equal(["rows node-1 ", "rows node-2 db.1"], volumes.Select(static v => $"{v.Name} {v.Node} {string.Concat(v.Slots)}"));
         Assert.EndsWith(
-            "Another volume with this name is on node-1, and is not used",
+            "An unused volume with the same name exists on node-1",
             Assert.Single(Call(() => Client.Services.ExplainAsync("db")).Data),
             StringComparison.Ordinal
         );
@@ -127,7 +127,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     [Fact]
     public void Image_HasAVolumeWithoutAName_EachChangeThatStopsItsTaskWarns()
     {
-        const string Warning = "db has written /cache to a volume without a name. No later task gets these files";
+        const string Warning = "db has written /cache to an anonymous volume. Later tasks will not get these files";
         Call(() => Client.Services.EditAsync("db", static s => s.Task.Container.Image = SimulatedEngine.ImageWithVolume));
         Call(() => Client.Services.WaitAsync("db"));
         ServiceSpec stored = _history.State.GetByName<Service>("db")!.Spec;
@@ -149,7 +149,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Call(() => Client.Services.WaitAsync("backup"));
 
         Assert.Contains(
-            "backup.1 stops last, and waits until you activate node-1: its data is there, in rows.",
+            "backup.1 will stop last and wait until you activate node-1, which holds its data in rows.",
             Call(() => Client.Drains.PlanAsync([_node])).Warnings
         );
         Drain();
@@ -177,8 +177,8 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         AssertRisk("db will have the volume rows on node-1 at ", static s =>
             s.Task.Container.Mounts[0].VolumeOptions = new() { Subpath = "x" }
         );
-        AssertRisk("db will no longer stay with the volume rows on node-1", static s => s.Replicated.Replicas = 2);
-        AssertRisk("db stays with the volume rows on node-1, but", static s =>
+        AssertRisk("db will no longer be pinned to the volume rows on node-1", static s => s.Replicated.Replicas = 2);
+        AssertRisk("db is pinned to the volume rows on node-1, but", static s =>
             s.Task.Placement = new() { Constraints = { "node.role==worker" } }
         );
         AssertRisk("replicas of db on the same node will write to the same volume", static s =>
@@ -186,7 +186,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
             s.Replicated.Replicas = 2;
             s.Annotations.Labels[LocalVolumes.StayLabel] = "true";
         });
-        AssertRisk("db has the order start-first", static s => s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
+        AssertRisk("db uses start-first order", static s => s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
 
         void AssertRisk(string start, Action<ServiceSpec> change) =>
             Assert.StartsWith(start, Assert.Single(FindRisks(change)), StringComparison.Ordinal);
@@ -195,7 +195,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     [Fact]
     public void NewService_GetsAnotherVolumeThanTheOneWithTheData_HasOneWarning()
     {
-        const string Warning = "will write to other, and not to the volume rows on node-1, which has the data of db.";
+        const string Warning = "will write to other instead of the volume rows on node-1, which holds the data of db.";
         ServiceSpec renamed = Database();
         renamed.Annotations.Name = "pg";
         renamed.Task.Container.Mounts[0].Source = "other";
@@ -223,7 +223,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         _history.RunFor(TimeSpan.FromMinutes(1));
 
         Assert.StartsWith(
-            "db stays with the volume rows on node-1, but it was deleted",
+            "db is pinned to the volume rows on node-1, but it was deleted",
             Assert.Single(FindRisks(static _ => { })),
             StringComparison.Ordinal
         );
@@ -252,10 +252,10 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Call(() => ReleaseAsync(canaries: 1));
         Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Canary, Updated: 1, Running: 2 });
         Assert.Matches(
-            @"^Check the canary web\.\d\. Read the output of web\.\d with ""swarmctl task logs \w+""\. Then",
+            @"^Check the canary web\.\d\. View the output of web\.\d with ""swarmctl task logs \w+""\. Then",
             Call(() => Client.Services.ExplainAsync("web")).Advice
         );
-        AssertRejected("the canaries of service web are not promoted yet", () => ReleaseAsync(canaries: 1));
+        AssertRejected("service web cannot be updated while its canaries are awaiting promotion", () => ReleaseAsync(canaries: 1));
 
         Call(() => Client.Services.PromoteAsync("web"));
         Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Converged, Updated: 2 });

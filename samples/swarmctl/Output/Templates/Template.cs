@@ -61,7 +61,7 @@ internal sealed partial class Template : GoTemplate
     }
 
     /// <summary>Creates an exception for an invalid template.</summary>
-    public static SwarmException Invalid(string reason) => new(SwarmErrorCode.InvalidArgument, "the template is invalid: " + reason);
+    public static SwarmException Invalid(string reason) => new(SwarmErrorCode.InvalidArgument, "invalid template: " + reason);
 
     /// <summary>Renders the template for an object.</summary>
     /// <param name="data">A message or a <see cref="TableRow"/>.</param>
@@ -94,14 +94,14 @@ internal sealed partial class Template : GoTemplate
                     .Aggregate(word[0] == '$' ? _root : Dot, TemplateValues.Get),
                 _ => long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
                     ? number
-                    : throw Invalid($"'{word}' is not a value. Write a text in quotes, and a field with a dot before its name"),
+                    : throw Invalid($"'{word}' is not a value. Put strings in quotes, and start field names with a dot"),
             };
 
     protected override object? Invoke(string name, IReadOnlyList<object?> arguments)
     {
         (int min, Func<IReadOnlyList<object?>, object?> run) = _functions.TryGetValue(name, out var function)
             ? function
-            : throw Invalid($"there is no function '{name}'. Fields start with a dot, as in {{{{.Name}}}}");
+            : throw Invalid($"unknown function '{name}'. Fields start with a dot, as in {{{{.Name}}}}");
         if (IsLeftOut)
         {
             return null;
@@ -112,7 +112,7 @@ internal sealed partial class Template : GoTemplate
             return run(arguments);
         }
 
-        throw Invalid($"the function '{name}' needs {min} arguments, as in {{{{{name} .Name{(min > 1 ? " \"a\"" : "")}}}}}");
+        throw Invalid($"function '{name}' requires {min} arguments, as in {{{{{name} .Name{(min > 1 ? " \"a\"" : "")}}}}}");
     }
 
     protected override string Print(object? value) => TemplateValues.Format(value);

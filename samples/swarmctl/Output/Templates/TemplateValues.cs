@@ -41,24 +41,24 @@ internal static class TemplateValues
                 }
 
                 throw Template.Invalid(
-                    $"there is no field '{name}'. Possible columns: {string.Join(", ", row.Columns.Select(static c => c.Name))}. "
-                        + "--format json shows more fields"
+                    $"unknown field '{name}'. Available columns: {string.Join(", ", row.Columns.Select(static c => c.Name))}. Use --format "
+                        + "json to see more fields"
                 );
             case Struct fields:
                 return FindKey(fields, name) is { } key
                     ? Unwrap(fields.Fields[key])
-                    : throw Template.Invalid($"there is no field '{name}'. Possible fields: {string.Join(", ", fields.Fields.Keys)}");
+                    : throw Template.Invalid($"unknown field '{name}'. Available fields: {string.Join(", ", fields.Fields.Keys)}");
             case Any any when any.Is(ProcessSpec.Descriptor):
                 return Get(any.Unpack<ProcessSpec>(), name);
             case IMessage message when TryGet(message.Descriptor, message, name, out object? found):
                 return found;
             case IMessage message:
                 string names = string.Join(", ", message.Descriptor.Fields.InDeclarationOrder().Select(static f => f.JsonName));
-                throw Template.Invalid($"there is no field '{name}'. Possible fields: {names}");
+                throw Template.Invalid($"unknown field '{name}'. Available fields: {names}");
             case IDictionary map:
                 return map.Contains(name) ? map[name] : null;
             default:
-                throw Template.Invalid($"there is no field '{name}' in '{Format(value)}'");
+                throw Template.Invalid($"unknown field '{name}' in '{Format(value)}'");
         }
     }
 

@@ -10,36 +10,36 @@ internal sealed class BatchJobFlags
 {
     private readonly Option<ulong?> _maxConcurrent = Flag.Number(
         "--max-concurrent",
-        "Maximum number of tasks of a replicated batch job at the same time (default: all, 0 for no limit)"
+        "Maximum number of concurrent tasks in a replicated batch job (default: all, 0 for no limit)"
     );
 
     private readonly Option<string?> _cron = Flag.Text(
         "--cron",
-        "Times at which a batch job runs, such as \"30 3 * * *\" or @hourly; an empty value removes the schedule",
+        "Cron schedule for a batch job, such as \"30 3 * * *\" or @hourly; an empty value removes the schedule",
         "expression"
     );
 
     private readonly Option<string?> _timeZone = Flag.Text(
         "--cron-time-zone",
-        "Time zone of --cron, such as Europe/Vienna (default UTC)",
+        "Time zone for --cron, such as Europe/Vienna (default UTC)",
         "zone"
     );
 
     private readonly Option<string?> _overlap = Flag.OneOf(
         "--cron-overlap",
-        "If the previous run has not ended: skip the new run (default), wait, or replace the previous run",
+        "If the previous run is still active: skip the new run (default), wait, or replace the previous run",
         "skip",
         "wait",
         "replace"
     );
 
-    private readonly Option<TimeSpan?> _deadline = Flag.Duration("--cron-deadline", "How much too late a run can start (default 5m0s)");
+    private readonly Option<TimeSpan?> _deadline = Flag.Duration("--cron-deadline", "How late a scheduled run may start (default 5m0s)");
 
-    private readonly Option<bool> _pause = new("--cron-pause") { Description = "Start no runs at the planned times" };
-    private readonly Option<bool> _resume = new("--cron-resume") { Description = "Continue a paused schedule with its next time" };
+    private readonly Option<bool> _pause = new("--cron-pause") { Description = "Pause the schedule" };
+    private readonly Option<bool> _resume = new("--cron-resume") { Description = "Resume a paused schedule at its next occurrence" };
     private readonly Option<ulong?> _history = Flag.Number(
         "--batch-job-history",
-        "Number of runs whose tasks and logs are kept (default: the task history limit of the cluster)"
+        "Number of runs to keep tasks and logs for (default: the cluster's task history limit)"
     );
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
@@ -56,16 +56,16 @@ internal sealed class BatchJobFlags
             return;
         }
 
-        Cli.Require(BatchJobRuns.IsBatchJob(spec), $"{first.Name} needs a batch job: --mode replicated-job or --mode global-job");
+        Cli.Require(BatchJobRuns.IsBatchJob(spec), $"{first.Name} requires a batch job: --mode replicated-job or --mode global-job");
         if (result.GetValue(_maxConcurrent) is { } max)
         {
-            Cli.Require(spec.ReplicatedJob is not null, "--max-concurrent needs --mode replicated-job");
+            Cli.Require(spec.ReplicatedJob is not null, "--max-concurrent requires --mode replicated-job");
             spec.ReplicatedJob!.MaxConcurrent = max;
         }
 
         if (result.GetValue(_history) is { } runs)
         {
-            Cli.Require(runs is > 0 and <= BatchJobRuns.MaxHistory, $"--batch-job-history must be from 1 to {BatchJobRuns.MaxHistory}");
+            Cli.Require(runs is > 0 and <= BatchJobRuns.MaxHistory, $"--batch-job-history must be between 1 and {BatchJobRuns.MaxHistory}");
             new ServiceBuilder(spec).KeepRuns((int)runs);
         }
 

@@ -10,12 +10,12 @@ internal sealed class CanaryFlags
 {
     private readonly Option<ulong?> _count = Flag.Number(
         "--update-canary",
-        "Number of tasks that each update replaces before it waits for 'service promote' (default 0: it does not wait)"
+        "Number of tasks to update before waiting for 'service promote' (default 0: no canaries)"
     );
 
     private readonly Option<TimeSpan?> _promoteAfter = Flag.Duration(
         "--update-promote-after",
-        "Continue an update when its canaries have run for this time without a failure (default 0s: never)"
+        "Promote an update once its canaries have run this long without failing (default 0s: never)"
     );
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>

@@ -9,9 +9,9 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>Container flags from <c>docker service</c> that SwarmKit's swarmctl lacks.</summary>
 internal sealed class ContainerFlags
 {
-    private readonly EditFlags _group = Values("--group", "additional groups of the user", "group");
+    private readonly EditFlags _group = Values("--group", "supplementary user groups", "group");
 
-    private readonly Option<bool?> _readOnly = new("--read-only") { Description = "Make the root file system of the containers read-only" };
+    private readonly Option<bool?> _readOnly = new("--read-only") { Description = "Mount the container's root file system as read-only" };
 
     private readonly EditFlags _dns = Values("--dns", "DNS servers", "address");
 
@@ -19,7 +19,7 @@ internal sealed class ContainerFlags
 
     private readonly EditFlags _dnsOption = Values("--dns-option", "DNS options, such as ndots:2", "option");
 
-    private readonly EditFlags _sysctl = new(Flag.Pairs, "--sysctl", "kernel settings of the containers", EditFlags.KeyOf);
+    private readonly EditFlags _sysctl = new(Flag.Pairs, "--sysctl", "kernel parameters (sysctls)", EditFlags.KeyOf);
 
     private readonly Option<string[]> _security = Flag.Texts(
         "--security-opt",
@@ -29,7 +29,7 @@ internal sealed class ContainerFlags
 
     private readonly Option<string?> _credentialSpec = Flag.Text(
         "--credential-spec",
-        "Credentials of a managed service account on Windows: file://NAME, registry://KEY or config://NAME",
+        "Credential spec for a Windows managed service account: file://NAME, registry://KEY or config://NAME",
         "source"
     );
 
@@ -42,14 +42,14 @@ internal sealed class ContainerFlags
 
     private readonly Option<long?> _oomScore = Flag.Value(
         "--oom-score-adj",
-        "Change of the kernel's priority to kill the containers if memory is exhausted (-1000 to 1000)",
+        "Adjust the container's out-of-memory (OOM) score (-1000 to 1000)",
         "number",
         static t => Parse.Number(t, -1000, 1000)
     );
 
     private readonly Option<string?> _isolation = Flag.OneOf(
         "--isolation",
-        "Isolation of containers on Windows: default, process or hyperv",
+        "Windows container isolation mode: default, process or hyperv",
         "default",
         "process",
         "hyperv"
@@ -65,7 +65,7 @@ internal sealed class ContainerFlags
 
     private readonly Option<string[]> _device = Flag.List(
         "--device",
-        "Shared devices, on nodes that allow them: SOURCE[:TARGET][:PERMISSIONS]",
+        "Host devices to add, on nodes that allow them: SOURCE[:TARGET][:PERMISSIONS]",
         "device"
     );
 
@@ -79,7 +79,7 @@ internal sealed class ContainerFlags
     public EditFlags Label { get; } = new(Flag.Pairs, "--container-label", "container labels", EditFlags.KeyOf);
 
     /// <summary>Gets the flag that removes mounts.</summary>
-    public Option<string[]> RemoveMount { get; } = Flag.Texts("--mount-rm", "Remove the mount with this path in the container", "target");
+    public Option<string[]> RemoveMount { get; } = Flag.Texts("--mount-rm", "Remove a mount by its target path", "target");
 
     /// <summary>Gets the health check flags.</summary>
     public HealthFlags Health { get; } = new();

@@ -27,7 +27,7 @@ internal sealed class EnvironmentFlags
     public Option<string[]> File { get; } =
         Flag.Many(
             "--env-file",
-            "File with environment variables, one NAME=VALUE in each line. The flag --env has priority",
+            "Read environment variables from a file, one NAME=VALUE per line. --env takes precedence",
             "path",
             ReadFile
         );

@@ -10,32 +10,32 @@ internal sealed class HealthFlags
 {
     private readonly Option<string?> _command = Flag.Text(
         "--health-cmd",
-        "Shell command that checks the health in the container (empty for the command of the image)",
+        "Shell command to run to check health (empty to use the image's command)",
         "command"
     );
 
     private readonly Option<TimeSpan?> _interval = Flag.Duration("--health-interval", "Time between health checks");
 
-    private readonly Option<TimeSpan?> _timeout = Flag.Duration("--health-timeout", "Maximum time of one health check");
+    private readonly Option<TimeSpan?> _timeout = Flag.Duration("--health-timeout", "Maximum time to allow one health check to run");
 
     private readonly Option<long?> _retries = Flag.Value(
         "--health-retries",
-        "Number of successive failures that make a container unhealthy",
+        "Consecutive failures needed to report unhealthy",
         "number",
         static t => Parse.Number(t, 0, int.MaxValue)
     );
 
     private readonly Option<TimeSpan?> _startPeriod = Flag.Duration(
         "--health-start-period",
-        "Time after the start in which failures do not count"
+        "Startup period during which failed checks do not count"
     );
 
     private readonly Option<TimeSpan?> _startInterval = Flag.Duration(
         "--health-start-interval",
-        "Time between health checks in the start period"
+        "Time between health checks during the start period"
     );
 
-    private readonly Option<bool> _disable = new("--no-healthcheck") { Description = "Disable the health check of the image" };
+    private readonly Option<bool> _disable = new("--no-healthcheck") { Description = "Disable the image's health check" };
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
     public IEnumerable<Option> All => [_command, _interval, _timeout, _retries, _startPeriod, _startInterval, _disable];

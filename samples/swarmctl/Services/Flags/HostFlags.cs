@@ -17,7 +17,7 @@ internal sealed class HostFlags
         new(
             static (name, description) => Flag.Many(name, description, "host", static text => text.Split(',').Select(Parse)),
             "--host",
-            "host names at the gateways (shop.example.com), or additional lines of the hosts file (NAME:ADDRESS)",
+            "gateway host names (shop.example.com) or hosts file entries (NAME:ADDRESS)",
             KeyOf,
             "host"
         );
@@ -70,7 +70,7 @@ internal sealed class HostFlags
     {
         if (text.Contains("://", StringComparison.Ordinal))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the host name of the URL, such as shop.example.com");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the URL's host name, such as shop.example.com");
         }
 
         if (text.Contains(':', StringComparison.Ordinal))

@@ -18,12 +18,12 @@ internal static class ImageArguments
         [
             new Argument<string?>(Name)
             {
-                Description = "Container image, the same as --image. For a process: its program",
+                Description = "Container image (same as --image), or the program to run for a process",
                 Arity = ArgumentArity.ZeroOrOne,
             },
             new Argument<string[]>("argument")
             {
-                Description = "Arguments for the container or the program, the same as --args. They follow all flags",
+                Description = "Arguments for the container or program (same as --args). Must follow all flags",
                 Arity = ArgumentArity.ZeroOrMore,
             },
         ];

@@ -11,12 +11,12 @@ internal sealed class ImageFlags
 {
     private readonly Option<bool> _withAuth = new("--with-registry-auth")
     {
-        Description = "Send the credentials of 'docker login' to the nodes, so that they can pull the image",
+        Description = "Send your 'docker login' credentials to the nodes so that they can pull the image",
     };
 
     private readonly Option<bool> _noResolve = new("--no-resolve-image")
     {
-        Description = "Do not ask the registry for the digest of the image. Each node then pulls the current image of the tag",
+        Description = "Do not query the registry to resolve the image digest. Each node pulls whatever the tag points to",
     };
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
@@ -83,7 +83,7 @@ internal sealed class ImageFlags
         catch (SwarmException e) when (e.Code != SwarmErrorCode.InvalidArgument)
         {
             await run.Cli.Error.WriteLineAsync(
-                $"Warning: {e.Message}. Each node pulls {image} itself, so different nodes can run different versions."
+                $"Warning: {e.Message}. Each node will pull {image} independently, so nodes may run different versions."
             );
             return null;
         }

@@ -16,7 +16,7 @@ internal sealed class NetworkFlags
 
     private readonly Option<NetworkAttachmentConfig[]> _add = Flag.Many(
         "--network-add",
-        "Add or change a network",
+        "Add or update a network",
         "network",
         FlagText.ParseNetworks
     );

@@ -13,7 +13,7 @@ internal sealed class PlacementFlags
 
     private readonly Option<string?> _reserved = Flag.Text(
         "--on-reserved-nodes",
-        "Run only on the nodes that are reserved under this name (empty for unreserved nodes)",
+        "Run only on nodes reserved under this name (empty for unreserved nodes)",
         "name"
     );
 
@@ -40,19 +40,19 @@ internal sealed class PlacementFlags
 
     private readonly Option<ulong?> _maxPerNode = Flag.Number(
         "--replicas-max-per-node",
-        "Maximum number of replicas on one node (0 for no limit)"
+        "Maximum number of replicas per node (0 for no limit)"
     );
 
     private readonly Option<string?> _strategy = Flag.OneOf(
         "--placement-strategy",
-        "spread (default): use all nodes evenly; binpack: fill a node before the next",
+        "Placement strategy: spread (default) uses all nodes evenly; binpack fills one node at a time",
         "spread",
         "binpack"
     );
 
     private readonly Option<string?> _rebalance = Flag.OneOf(
         "--rebalance",
-        "Whether 'service rebalance' may move running tasks: auto (default): if they use no files of their nodes; never; always",
+        "Whether 'service rebalance' may move running tasks: auto (default, unless they use node-local files), never or always",
         "auto",
         "never",
         "always"
@@ -85,7 +85,7 @@ internal sealed class PlacementFlags
             foreach (string removed in result.GetValue(Constraint.Remove) ?? [])
             {
                 string existing = constraints.Count > 0 ? string.Join(", ", constraints) : "none";
-                Cli.Require(constraints.Contains(removed), $"the service has no constraint '{removed}'. Its constraints: {existing}");
+                Cli.Require(constraints.Contains(removed), $"the service has no constraint '{removed}'. Current constraints: {existing}");
             }
 
             // Replacing the constraints must not move the tasks off their reserved nodes.

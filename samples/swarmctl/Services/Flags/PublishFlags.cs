@@ -11,8 +11,8 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class PublishFlags
 {
     private const string Format =
-        "[ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], such as 30000:80; add ,local=true to use only tasks of the same node; "
-        + "add ,keep-address=false to hide the addresses of clients; or published=30000,target=80,mode=host";
+        "[ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], such as 30000:80; add ,local=true to route only to tasks on the same node; add "
+        + ",keep-address=false to hide client addresses; or published=30000,target=80,mode=host";
 
     private readonly Option<PortConfig[]> _ports = Flag.Many(
         "--ports",
@@ -23,7 +23,7 @@ internal sealed class PublishFlags
 
     private readonly Option<PortPublication[]> _publish = Create("--publish", "Published ports: " + Format, "-p");
 
-    private readonly Option<PortPublication[]> _add = Create("--publish-add", "Add a published port, or change its options", "--port-add");
+    private readonly Option<PortPublication[]> _add = Create("--publish-add", "Add or update a published port", "--port-add");
 
     private readonly Option<PortPublication[]> _remove = Create(
         "--publish-rm",
@@ -33,7 +33,7 @@ internal sealed class PublishFlags
 
     private readonly Option<string?> _mode = Flag.OneOf(
         "--endpoint-mode",
-        "Addresses for the name of the service: vip (default, one virtual address) or dnsrr (all tasks)",
+        "Endpoint mode: vip (default, one virtual IP) or dnsrr (DNS round-robin across tasks)",
         "vip",
         "dnsrr"
     );
@@ -72,7 +72,7 @@ internal sealed class PublishFlags
             string existing = string.Join(", ", (spec.Endpoint?.Ports ?? []).Select(Describe).Distinct());
             Cli.Require(
                 PortPublication.Remove(spec, removed.Port.TargetPort, removed.Port.Protocol),
-                $"the service does not publish port {Describe(removed.Port)} of its tasks. Published ports of its tasks: "
+                $"the service does not publish target port {Describe(removed.Port)}. Published target ports: "
                     + (existing.Length > 0 ? existing : "none")
             );
         }
@@ -109,8 +109,8 @@ internal sealed class PublishFlags
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"port {other.PublishedPort} already leads to port {Describe(other)} of the tasks. "
-                    + $"To replace this, add --publish-rm {Describe(other)}"
+                $"port {other.PublishedPort} is already mapped to target port {Describe(other)}. To replace it, add --publish-rm "
+                    + $"{Describe(other)}"
             );
         }
     }

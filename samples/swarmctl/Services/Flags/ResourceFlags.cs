@@ -9,11 +9,11 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The flags that reserve and limit resources.</summary>
 internal sealed class ResourceFlags
 {
-    private readonly Option<long?> _cpuLimit = Flag.Value("--cpu-limit", "CPU cores limit, such as 0.5", "cores", SpecText.ParseCpus);
+    private readonly Option<long?> _cpuLimit = Flag.Value("--cpu-limit", "CPU limit in cores, such as 0.5", "cores", SpecText.ParseCpus);
 
     private readonly Option<long?> _cpuReservation = Flag.Value(
         "--cpu-reservation",
-        "CPU cores reservation, such as 0.5",
+        "CPU reservation in cores, such as 0.5",
         "cores",
         SpecText.ParseCpus
     );
@@ -29,12 +29,12 @@ internal sealed class ResourceFlags
 
     private readonly Option<GenericResource[]> _generic = Generic(
         "--generic-resources",
-        "Generic resources reservation, such as gpu=2,ssd=1"
+        "Generic resources to reserve, such as gpu=2,ssd=1"
     );
 
     private readonly Option<GenericResource[]> _addedGeneric = Generic(
         "--generic-resource-add",
-        "Add or change reserved generic resources, such as gpu=2"
+        "Add or update reserved generic resources, such as gpu=2"
     );
 
     private readonly Option<string[]> _removedGeneric = Flag.Texts("--generic-resource-rm", "Remove reserved generic resources", "name");
@@ -48,7 +48,7 @@ internal sealed class ResourceFlags
 
     private readonly Option<long?> _swappiness = Flag.Value(
         "--memory-swappiness",
-        "How much the kernel swaps the memory of the containers (0 to 100)",
+        "Container memory swappiness (0 to 100)",
         "number",
         static t => Parse.Number(t, 0, 100)
     );

@@ -17,25 +17,25 @@ internal sealed class ScalingFlags
 
     private readonly Option<(ulong Min, ulong? Max)?> _replicas = Flag.Value(
         "--replicas",
-        "Number of replicas, or of tasks that must complete in a replicated batch job (default 1). With MIN..MAX, the service scales by itself",
+        "Number of replicas, or of completions for a replicated batch job (default 1). Use MIN..MAX to enable autoscaling",
         "number",
         ParseReplicas
     );
 
     private readonly Option<string[]> _on = Flag.Texts(
         "--scale-on",
-        "Load that each task should have: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)",
+        "Target load per task: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)",
         "target"
     );
 
     private readonly Option<TimeSpan?> _window = Flag.Duration(
         "--scale-window",
-        "Time with less load before the service scales down (default 5m)"
+        "How long the load must stay low before scaling down (default 5m)"
     );
 
     private readonly Option<string?> _page = Flag.Text(
         "--scale-metrics-page",
-        "Page in Prometheus's format: :PORT/PATH in each task, or a URL with the totals of the service",
+        "Prometheus endpoint: :PORT/PATH on each task, or a URL that reports totals for the service",
         "address"
     );
 
@@ -87,7 +87,7 @@ internal sealed class ScalingFlags
             }
             else if (result.IsSet(flag))
             {
-                Cli.Require(FindRange(spec) is not null, $"{flag.Name} needs a range of replicas: add one, such as --replicas 2..20");
+                Cli.Require(FindRange(spec) is not null, $"{flag.Name} requires a replica range, such as --replicas 2..20");
                 spec.Annotations.Labels[LabelPrefix + label] = value;
             }
         }

@@ -9,12 +9,12 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The flags for <c>service create</c> and <c>service update</c>.</summary>
 internal sealed class ServiceFlags
 {
-    public Option<string?> Name { get; } = Flag.Text("--name", "Service name; it cannot change later", "name");
+    public Option<string?> Name { get; } = Flag.Text("--name", "Service name (cannot be changed later)", "name");
 
     public Option<string?> Mode { get; } =
         Flag.OneOf(
             "--mode",
-            "replicated (default), global, or a batch job whose tasks run until they complete: replicated-job or global-job",
+            "Service mode: replicated (default) or global; for batch jobs, replicated-job or global-job",
             "replicated",
             "global",
             "replicated-job",
@@ -29,33 +29,33 @@ internal sealed class ServiceFlags
     public Option<string[]> Command { get; } =
         Flag.Texts(
             "--command",
-            "Program to run; for a container, it replaces the entrypoint of the image; repeat the flag for each word",
+            "Program to run, which overrides the image's entrypoint for containers; repeat the flag for each word",
             "word"
         );
 
     public Option<string[]> Entrypoint { get; } =
         Flag.Many<string>(
             "--entrypoint",
-            "The same as --command, but all words are one value, such as \"sh -c\"",
+            "Same as --command, but as a single string, such as \"sh -c\"",
             "command",
             SpecText.SplitWords
         );
 
-    public Option<string[]> Args { get; } = Flag.Texts("--args", "Argument of the program; repeat the flag for each argument", "argument");
+    public Option<string[]> Args { get; } = Flag.Texts("--args", "Program argument; repeat the flag for each argument", "argument");
 
     public EnvironmentFlags Env { get; } = new();
 
     public Option<string?> Dir { get; } = Flag.Text("--dir", "Working directory", "path");
 
-    public Option<string?> User { get; } = Flag.Text("--user", "User of the program, optionally with a group: USER:GROUP", "user");
+    public Option<string?> User { get; } = Flag.Text("--user", "User to run as, with an optional group: USER:GROUP", "user");
 
     public Option<string?> StopSignal { get; } = Flag.Text("--stop-signal", "Signal that stops a task (default SIGTERM)", "signal");
 
     public Option<TimeSpan?> StopGracePeriod { get; } =
-        Flag.Duration("--stop-grace-period", "Time between the stop signal and the kill signal (default 10s)");
+        Flag.Duration("--stop-grace-period", "Time to wait before force killing a task (default 10s)");
 
     public Option<TimeSpan?> StopDelay { get; } =
-        Flag.Duration("--stop-delay", "Time between the decision to stop a task and its stop signal (default 0s)");
+        Flag.Duration("--stop-delay", "Delay before sending the stop signal to a task (default 0s)");
 
     public Option<TimeSpan?> TaskTimeout { get; } =
         Flag.Duration("--task-timeout", "Maximum run time for each task of a batch job (default 0s, no limit)");
@@ -78,9 +78,9 @@ internal sealed class ServiceFlags
 
     public ResourceFlags Resources { get; } = new();
 
-    public Option<string?> LogDriver { get; } = Flag.Text("--log-driver", "Log driver of the tasks", "driver");
+    public Option<string?> LogDriver { get; } = Flag.Text("--log-driver", "Log driver for tasks", "driver");
 
-    public Option<string[]> LogOpt { get; } = Flag.Pairs("--log-opt", "Options of the log driver");
+    public Option<string[]> LogOpt { get; } = Flag.Pairs("--log-opt", "Log driver options");
 
     public NetworkFlags Network { get; } = new();
 
@@ -98,18 +98,18 @@ internal sealed class ServiceFlags
         Flag.Number("--restart-max-attempts", "Maximum number of restarts (0 for no limit)");
 
     public Option<TimeSpan?> RestartWindow { get; } =
-        Flag.Duration("--restart-window", "Time window for the number of restarts (0s for all time)");
+        Flag.Duration("--restart-window", "Window over which restarts are counted (0s for no limit)");
 
     public UpdateFlags Update { get; } = new("update");
 
     public UpdateFlags Rollback { get; } = new("rollback");
 
     public Option<string[]> ClusterVolume { get; } =
-        Flag.Texts("--cluster-volume", "Cluster volumes of processes: NAME or group:NAME. Containers use --mount type=cluster", "volume");
+        Flag.Texts("--cluster-volume", "Cluster volumes for processes: NAME or group:NAME. Containers use --mount type=cluster", "volume");
 
-    public Option<FileReference[]> Secret { get; } = Files("--secret", "Existing secrets", "secret");
+    public Option<FileReference[]> Secret { get; } = Files("--secret", "Secrets to expose to the service", "secret");
 
-    public Option<FileReference[]> Config { get; } = Files("--config", "Existing configs", "config");
+    public Option<FileReference[]> Config { get; } = Files("--config", "Configs to expose to the service", "config");
 
     public Option<FileReference[]> AddSecret { get; } = Files("--add-secret", "Add existing secrets", "secret");
 
@@ -123,20 +123,20 @@ internal sealed class ServiceFlags
 
     public Option<string[]> RemoveCapability { get; } = Flag.List("--rm-capability", "Drop Linux capabilities", "capability");
 
-    public Option<string?> Hostname { get; } = Flag.Text("--hostname", "Hostname of the containers", "name");
+    public Option<string?> Hostname { get; } = Flag.Text("--hostname", "Container hostname", "name");
 
     public Option<bool?> Init { get; } =
-        new("--init") { Description = "Run an init process in the containers, which forwards signals and reaps processes" };
+        new("--init") { Description = "Run an init process in each container to forward signals and reap processes" };
 
-    public Option<bool?> Tty { get; } = new("--tty", "-t") { Description = "Allocate a terminal" };
+    public Option<bool?> Tty { get; } = new("--tty", "-t") { Description = "Allocate a pseudo-TTY" };
 
     public Option<bool?> OpenStdin { get; } = new("--open-stdin", "-i") { Description = "Keep standard input open" };
 
     public Option<ContainerSpec.Types.Ulimit[]> Ulimit { get; } = Limits("--ulimit", "Limits");
 
-    public Option<ContainerSpec.Types.Ulimit[]> AddUlimit { get; } = Limits("--ulimit-add", "Add or change limits");
+    public Option<ContainerSpec.Types.Ulimit[]> AddUlimit { get; } = Limits("--ulimit-add", "Add or update ulimits");
 
-    public Option<string[]> RemoveUlimit { get; } = Flag.Texts("--ulimit-rm", "Remove limits", "name");
+    public Option<string[]> RemoveUlimit { get; } = Flag.Texts("--ulimit-rm", "Remove ulimits", "name");
 
     public Option<Mount[]> Bind { get; } =
         Flag.Many<Mount>("--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [FlagText.ParseMount(MountType.Bind, text)]);
@@ -152,12 +152,12 @@ internal sealed class ServiceFlags
         );
 
     public Option<Mount[]> Tmpfs { get; } =
-        Flag.Many<Mount>("--tmpfs", "Mounts in memory: TARGET[:size=64m,mode=1777,ro]", "mount", static text =>
+        Flag.Many<Mount>("--tmpfs", "In-memory (tmpfs) mounts: TARGET[:size=64m,mode=1777,ro]", "mount", static text =>
             [FlagText.ParseTmpfs(text)]
         );
 
     public Option<Mount[]> Mount { get; } =
-        Flag.Many<Mount>("--mount", "Mounts with all options: type=volume,source=data,target=/data", "mount", static text =>
+        Flag.Many<Mount>("--mount", "Mounts in long syntax: type=volume,source=data,target=/data", "mount", static text =>
             [SpecText.ParseMount(text)]
         );
 
@@ -167,7 +167,7 @@ internal sealed class ServiceFlags
 
     public ImageFlags Registry { get; } = new();
 
-    public Option<bool> Force { get; } = new("--force") { Description = "Replace the tasks even if the spec does not change" };
+    public Option<bool> Force { get; } = new("--force") { Description = "Replace the tasks even if the spec has not changed" };
 
     /// <summary>Gets the flags that only containers support.</summary>
     public IReadOnlyList<Option> ContainerOnly =>

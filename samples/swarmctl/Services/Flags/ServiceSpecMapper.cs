@@ -32,7 +32,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
             result.GetValue(flags.Name) is { Length: > 0 } && (image || process),
             "--name and --image are mandatory (for processes: --name, --runtime process and --command)"
         );
-        Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process needs --command");
+        Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process requires --command");
         var spec = new ServiceSpec { Annotations = new Annotations(), Task = new TaskSpec() };
         new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), flags.Scaling.GetFirstNumber(result));
         if (process)
@@ -60,13 +60,13 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         flags.Placement.ApplyLabels(result, builder);
         if (result.GetValue(flags.StopDelay) is { } delay)
         {
-            Cli.Require(delay >= TimeSpan.Zero && delay <= SwarmDefaults.MaxStopDelay, "--stop-delay must be from 0s to 5m");
+            Cli.Require(delay >= TimeSpan.Zero && delay <= SwarmDefaults.MaxStopDelay, "--stop-delay must be between 0s and 5m");
             builder.StopDelay(delay);
         }
 
         if (result.GetValue(flags.TaskTimeout) is { } taskTimeout)
         {
-            Cli.Require(taskTimeout >= TimeSpan.Zero && taskTimeout <= TimeSpan.FromDays(30), "--task-timeout must be from 0s to 720h");
+            Cli.Require(taskTimeout >= TimeSpan.Zero && taskTimeout <= TimeSpan.FromDays(30), "--task-timeout must be between 0s and 720h");
             spec.Annotations.Labels.Remove("swarm.ext.v1.timeout");
             if (taskTimeout > TimeSpan.Zero)
             {

@@ -10,13 +10,13 @@ internal sealed class StartFlags
 {
     private readonly Option<string[]> _startAfter = Flag.List(
         "--start-after",
-        "Start the tasks after these services are healthy, or after these batch jobs have completed",
+        "Start tasks only after these services are healthy or these batch jobs have completed",
         "service"
     );
 
     private readonly Option<TimeSpan?> _maxDelay = Flag.Duration(
         "--restart-max-delay",
-        "Double the delay with each restart, up to this maximum (default 0s: the delay does not grow)"
+        "Use exponential backoff between restarts, up to this delay (default 0s: no backoff)"
     );
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
@@ -37,7 +37,7 @@ internal sealed class StartFlags
         {
             bool isOff = max == TimeSpan.Zero;
             bool isInRange = max >= TimeSpan.FromSeconds(1) && max <= SwarmDefaults.MaxRestartBackoff;
-            Cli.Require(isOff || isInRange, "--restart-max-delay must be 0s, or from 1s to 24h");
+            Cli.Require(isOff || isInRange, "--restart-max-delay must be 0s, or between 1s and 24h");
             new ServiceBuilder(spec).RestartWithBackoff(isOff ? null : max);
         }
     }

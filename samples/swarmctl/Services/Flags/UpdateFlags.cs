@@ -12,7 +12,7 @@ internal sealed class UpdateFlags(string prefix)
 {
     private readonly Option<ulong?> _parallelism = Flag.Number(
         $"--{prefix}-parallelism",
-        $"Number of tasks that {WithArticle(prefix)} replaces at the same time (0 for all; default 1)"
+        $"Maximum number of tasks replaced simultaneously during {WithArticle(prefix)} (0 for all; default 1)"
     );
 
     private readonly Option<TimeSpan?> _delay = Flag.Duration(
@@ -22,12 +22,12 @@ internal sealed class UpdateFlags(string prefix)
 
     private readonly Option<TimeSpan?> _monitor = Flag.Duration(
         $"--{prefix}-monitor",
-        $"Time in which the failure of a new task counts as a failure of the {prefix} (default 5s)"
+        $"How long to monitor each new task for failure during the {prefix} (default 5s)"
     );
 
     private readonly Option<float?> _maxFailureRatio = Flag.Value(
         $"--{prefix}-max-failure-ratio",
-        $"Ratio of tasks that can fail in {WithArticle(prefix)}, from 0 (default) to 1",
+        $"Failure rate to tolerate during {WithArticle(prefix)}, from 0 (default) to 1",
         "ratio",
         SpecText.ParseRatio
     );
@@ -44,7 +44,7 @@ internal sealed class UpdateFlags(string prefix)
 
     private readonly Option<string?> _order = Flag.OneOf(
         $"--{prefix}-order",
-        "Order of the old and the new task: stop-first (default) or start-first",
+        "Task replacement order: stop-first (default) or start-first",
         "stop-first",
         "start-first"
     );

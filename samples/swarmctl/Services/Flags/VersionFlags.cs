@@ -10,13 +10,13 @@ internal sealed class VersionFlags
 {
     private readonly Option<string[]> _secrets = Flag.List(
         "--follow-secret",
-        "Update the service after each 'secret update' of these secrets; an empty value keeps all versions",
+        "Update the service after each 'secret update' of these secrets; an empty value pins the current versions",
         "secret"
     );
 
     private readonly Option<string[]> _configs = Flag.List(
         "--follow-config",
-        "Update the service after each 'config update' of these configs; an empty value keeps all versions",
+        "Update the service after each 'config update' of these configs; an empty value pins the current versions",
         "config"
     );
 

@@ -147,7 +147,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         FileReference[] secrets = [.. Files(flags.Secret, flags.AddSecret)];
         FileReference[] configs = [.. Files(flags.Config, flags.AddConfig)];
         string? name = secrets.Concat(configs).FirstOrDefault(static f => f.HasFile)?.Name;
-        Cli.Require(name is null, $"the file name, owner and mode of {name} work only for containers: use only the name {name}");
+        Cli.Require(name is null, $"the file name, owner and mode of {name} apply only to containers: specify just the name {name}");
         spec.ResourceReferences.AddRange([
             .. secrets.Select(static f => new ResourceReference { ResourceId = f.Name, ResourceType = ResourceType.Secret }),
             .. configs.Select(static f => new ResourceReference { ResourceId = f.Name, ResourceType = ResourceType.Config }),

@@ -36,7 +36,7 @@ internal sealed class GossipCipher : IDisposable
     {
         if (keys.Count == 0)
         {
-            throw new ArgumentException("At least one key is necessary.", nameof(keys));
+            throw new ArgumentException("At least one key is required.", nameof(keys));
         }
 
         _keys = [.. keys.Select(static k => new AesGcm(k.Span, TagBytes))];

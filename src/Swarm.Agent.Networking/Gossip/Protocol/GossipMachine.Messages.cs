@@ -50,13 +50,13 @@ internal sealed partial class GossipMachine
                             uint length = MessageBody.Read(content, out int start).GetNumber("UserMsgLen");
                             if (length > content.Length - start)
                             {
-                                throw new InvalidDataException("a message is not complete");
+                                throw new InvalidDataException("a message is truncated");
                             }
 
                             OnData(content.Slice(start, (int)length), isStream: true, isSync: false, depth: 0);
                             break;
                         default:
-                            throw new InvalidDataException($"a connection starts with a message of the kind {kind}");
+                            throw new InvalidDataException($"a connection started with an unexpected {kind} message");
                     }
                 })));
         return response;
@@ -181,7 +181,7 @@ internal sealed partial class GossipMachine
     {
         if (depth > MaxDataDepth)
         {
-            throw new InvalidDataException("a message contains too many levels of messages");
+            throw new InvalidDataException("a message is nested too deeply");
         }
 
         Data data = Data.Parser.ParseFrom(message.Span);

@@ -77,7 +77,7 @@ internal sealed class GossipOptions
         Require(
             !Address.Address.Equals(IPAddress.Any) && !Address.Address.Equals(IPAddress.IPv6Any) && Address.Port > 0,
             nameof(Address),
-            $"is {Address}, but must be one address with a port that other members reach"
+            $"is {Address}, but must be a single address and port that other members can reach"
         );
     }
 

@@ -80,7 +80,7 @@ internal sealed partial class ImageRunner(
     private async Task<IReadOnlyList<NodeImage>> ExecuteAsync(IAsyncStreamReader<NodeImagesRequest> requests)
     {
         IExecutor executor = executors.FirstOrDefault(static e => e.Images is not null)
-            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node has no images, because it does not run containers");
+            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node has no images because it does not run containers");
         INodeImages images = executor.Images!;
         string name = executor.RuntimeName;
         using var guard = new CancellationGuard(e => CancellationGuard.LogCallbackThrew(logger, name, e), stopping);
@@ -93,7 +93,7 @@ internal sealed partial class ImageRunner(
             NodeImagesRequest.RequestOneofCase.Load => await LoadAsync(images, requests, guard.Token),
             _ => throw new SwarmException(
                 SwarmErrorCode.Unimplemented,
-                "this node runs an older version, which does not support the request"
+                "this node is running an older version that does not support this request"
             ),
         };
     }
@@ -148,14 +148,14 @@ internal sealed partial class ImageRunner(
             }
         }
 
-        throw new OperationCanceledException("the client has disconnected before the end of the archive");
+        throw new OperationCanceledException("the client disconnected before sending the complete archive");
     }
 
     [LoggerMessage(
         EventId = 144,
         EventName = "ImagesInterrupted",
         Level = LogLevel.Debug,
-        Message = "A request of a client for the images of this node was interrupted: {Reason}"
+        Message = "A client's image request was interrupted: {Reason}"
     )]
     private static partial void LogEnded(ILogger logger, string reason);
 }

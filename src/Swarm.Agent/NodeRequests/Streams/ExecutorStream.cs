@@ -33,7 +33,7 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
             (Kind.Connect, ITaskConnectionSource source) => TunnelAsync(source),
             (Kind.Upload, ITaskFileSource source) => UploadAsync(source),
             (Kind.Download, ITaskFileSource source) => DownloadAsync(source),
-            (Kind.Exec, _) => throw Unsupported("run more programs"),
+            (Kind.Exec, _) => throw Unsupported("execute commands"),
             (Kind.Connect, _) => throw Unsupported("accept connections from clients"),
             (Kind.Upload or Kind.Download, _) => throw Unsupported("copy files"),
             _ => throw Unsupported("perform this operation. Upgrade the node"),
@@ -42,7 +42,7 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
     }
 
     private SwarmException Unsupported(string action) =>
-        new(SwarmErrorCode.Unimplemented, $"tasks of the runtime '{runtime}' cannot {action}");
+        new(SwarmErrorCode.Unimplemented, $"tasks with runtime '{runtime}' cannot {action}");
 
     private void Stop() => CancellationGuard.Cancel(_stop, error => CancellationGuard.LogCallbackThrew(logger, runtime, error));
 

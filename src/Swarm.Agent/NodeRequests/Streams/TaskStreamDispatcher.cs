@@ -81,7 +81,7 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         string? excess = kind switch
         {
             Kind.Exec when options.MaxExecs > 0 && _counts[kind] > options.MaxExecs =>
-                $"this node already runs {options.MaxExecs} programs for clients",
+                $"this node is already running {options.MaxExecs} exec sessions",
             Kind.Connect when _byTask[id].Count(static o => o.Channel.Request.Connect > 0) > MaxTunnelsPerTask =>
                 $"task {id} already has {MaxTunnelsPerTask} open connections",
             not Kind.Exec when _counts[kind] > MaxPerKind => $"this node is already serving {MaxPerKind} {kind} operations",
@@ -126,7 +126,7 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "this node does not allow programs in its tasks, or access to the files and ports of its services"
+                "this node does not allow exec in its tasks or access to the files and ports of its services"
             );
         }
 

@@ -96,7 +96,7 @@ internal sealed class LoadMeter(
     {
         string error = task.Controller is null or ITaskUsageSource
             ? ""
-            : "this kind of task cannot be measured, for example work inside a host program";
+            : "resource usage cannot be measured for this kind of task, such as in-process work";
         if (used is null && error.Length == 0)
         {
             return [];
@@ -170,7 +170,7 @@ internal sealed class LoadMeter(
         }
         catch (Exception e)
         {
-            error = $"the page {address} failed: {Describe(e)}";
+            error = $"failed to read metrics endpoint {address}: {Describe(e)}";
         }
 
         foreach (string name in service.Metrics)
@@ -185,7 +185,7 @@ internal sealed class LoadMeter(
             value.Value = found ?? 0;
             if (found is null)
             {
-                value.Error = error.Length > 0 ? error : $"the page {address} does not contain it";
+                value.Error = error.Length > 0 ? error : $"metrics endpoint {address} does not expose this metric";
             }
             else if (isCounter && double.IsFinite(value.Value) && value.Value >= 0)
             {

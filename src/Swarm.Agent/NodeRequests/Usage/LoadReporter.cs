@@ -219,7 +219,7 @@ internal sealed partial class LoadReporter(
         EventId = 145,
         EventName = "LoadNotReported",
         Level = LogLevel.Debug,
-        Message = "Cannot report the load of the services that scale: {Reason}"
+        Message = "Failed to report the load of autoscaled services: {Reason}"
     )]
     private static partial void LogNotReported(ILogger logger, string reason);
 
@@ -227,7 +227,7 @@ internal sealed partial class LoadReporter(
         EventId = 146,
         EventName = "ClientsNotCounted",
         Level = LogLevel.Warning,
-        Message = "Cannot count the clients of the services that scale, so these services keep their tasks: {Reason}"
+        Message = "Failed to count the clients of autoscaled services, so they will keep their tasks: {Reason}"
     )]
     private static partial void LogNotCounted(ILogger logger, string reason);
 
@@ -235,7 +235,8 @@ internal sealed partial class LoadReporter(
         EventId = 147,
         EventName = "ScalingNotSupported",
         Level = LogLevel.Warning,
-        Message = "The manager of this node is too old for scaling. So clients of this node cannot start a service that has scaled to 0. Upgrade all managers"
+        Message = "This node's manager is too old to support autoscaling, so clients of this node cannot wake a service that has scaled to "
+            + "0. Upgrade all managers"
     )]
     private static partial void LogManagerTooOld(ILogger logger);
 }

@@ -33,7 +33,7 @@ internal static class MetricsEndpoint
             if (!address.StartsWith(':'))
             {
                 PortConfig port = task.PortStatus?.Ports.FirstOrDefault()
-                    ?? throw new IOException("the task has reported no port. Add the port to the address, such as :9090/metrics");
+                    ?? throw new IOException("the task has not reported a port. Add the port to the address, such as :9090/metrics");
                 address = $":{(port.TargetPort > 0 ? port.TargetPort : port.PublishedPort)}{address}";
             }
 
@@ -108,7 +108,7 @@ internal static class MetricsEndpoint
         IPAddress[] addresses = await System.Net.Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
         if (addresses.Any(ReportedAddress.IsForbidden))
         {
-            throw new IOException("managers do not read link-local addresses. Use another address");
+            throw new IOException("managers do not read link-local addresses. Use a different address");
         }
 
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);

@@ -143,7 +143,7 @@ internal sealed partial class UsageReporter(
         EventId = 142,
         EventName = "UsageNotMeasured",
         Level = LogLevel.Debug,
-        Message = "Cannot measure the use of task {TaskId}: {Reason}"
+        Message = "Failed to measure the resource usage of task {TaskId}: {Reason}"
     )]
     private static partial void LogNotMeasured(ILogger logger, string taskId, string reason);
 
@@ -151,7 +151,7 @@ internal sealed partial class UsageReporter(
         EventId = 143,
         EventName = "UsageNotReported",
         Level = LogLevel.Debug,
-        Message = "Cannot report the use of the tasks: {Reason}"
+        Message = "Failed to report task resource usage: {Reason}"
     )]
     private static partial void LogNotReported(ILogger logger, string reason);
 }

@@ -26,7 +26,7 @@ internal sealed partial class AssignmentFollower(
     ILogger logger
 )
 {
-    private const string NoCompleteSet = "the first message of the assignments is not a complete set";
+    private const string NoCompleteSet = "the first assignments message is not a complete set";
 
     private static readonly TimeSpan RefreshTimeout = TimeSpan.FromSeconds(2);
 
@@ -147,7 +147,7 @@ internal sealed partial class AssignmentFollower(
         EventId = 101,
         EventName = "AssignmentsGap",
         Level = LogLevel.Warning,
-        Message = "Assignments have a gap: the next message applies to '{Got}', expected '{Expected}'. The agent opens a new stream."
+        Message = "Gap in the assignment stream: the next message applies to '{Got}', expected '{Expected}'. Reopening the stream."
     )]
     private static partial void LogGap(ILogger logger, string expected, string got);
 }

@@ -178,7 +178,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"task state file '{_path}' has format {file[header.Length - 1]}, but this version reads only formats up to {header[^1]}. "
-                    + "Start the newer version again."
+                    + "Switch back to the newer version."
             );
         }
     }
@@ -229,8 +229,8 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         EventId = 122,
         EventName = "TaskStateDamaged",
         Level = LogLevel.Warning,
-        Message = "The task state file {Path} is damaged. It was renamed to {NewPath}, and the node continues with a new file. Its tasks "
-            + "continue, and a manager sends their list again. {Reason}"
+        Message = "The task state file {Path} is corrupt. It was renamed to {NewPath} and replaced with a new file. Tasks keep running, "
+            + "and a manager will resend their assignments. {Reason}"
     )]
     private static partial void LogReplaced(ILogger logger, string path, string newPath, string reason);
 }

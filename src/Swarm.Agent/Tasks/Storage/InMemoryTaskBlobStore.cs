@@ -34,7 +34,7 @@ internal sealed class InMemoryTaskBlobStore : ITaskBlobStore
     {
         if (!flush && UsedBytes + data.Length > Quota)
         {
-            return Task.FromException(new SwarmException(SwarmErrorCode.ResourceExhausted, "the node's task data quota is used up"));
+            return Task.FromException(new SwarmException(SwarmErrorCode.ResourceExhausted, "the node's task data quota is exhausted"));
         }
 
         _tasks.TryAdd(taskId, []);

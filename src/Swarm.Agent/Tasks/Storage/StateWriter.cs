@@ -125,7 +125,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
         EventId = 108,
         EventName = "StatesNotWritten",
         Level = LogLevel.Error,
-        Message = "Cannot write the state of {Count} tasks. They wait until a retry succeeds: {Reason}"
+        Message = "Failed to write the state of {Count} tasks. They are blocked until a retry succeeds: {Reason}"
     )]
     private static partial void LogWriteFailed(ILogger logger, int count, string reason);
 }

@@ -78,7 +78,7 @@ internal static class TaskStateFormat
         int firstEnd = file.AsSpan().StartsWith(Header) ? FindEnd(file, Header.Length) : -1;
         if (firstEnd < 0)
         {
-            throw new InvalidDataException("The start of the file is not valid.");
+            throw new InvalidDataException("The file header is not valid.");
         }
 
         var writes = new List<TaskStateWrite>();

@@ -124,18 +124,18 @@ internal sealed class SandboxCommands
     private static ProgramRecord CreateRecord(CommandStart start)
     {
         double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
-        LabelValues.Require(start.Id.Length is > 0 and <= 256, "a command ID must have 1 to 256 characters");
+        LabelValues.Require(start.Id.Length is > 0 and <= 256, "a command ID must be 1 to 256 characters long");
         LabelValues.Require(
             start.Program is { Command.Count: > 0, TerminalSize: null },
-            "a command needs a program, and cannot have a terminal"
+            "a command must specify a program and cannot use a terminal"
         );
         LabelValues.Require(
             seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds,
-            "a command's timeout must be positive, and at most 30 days"
+            "a command's timeout must be positive and at most 30 days"
         );
         LabelValues.Require(
             start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes,
-            "a command's output limit must be from 0 to 1 GiB"
+            "a command's output limit must be between 0 and 1 GiB"
         );
         return new ProgramRecord
         {
@@ -158,7 +158,7 @@ internal sealed class SandboxCommands
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the node cannot tell whether command '{id}' has run: {_blobs.Problem}"
+                $"the node cannot determine whether command '{id}' has run: {_blobs.Problem}"
             );
         }
 
@@ -198,7 +198,7 @@ internal sealed class SandboxCommands
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the sandbox is already running {MaxRunning} commands. Wait for one, or cancel it"
+                $"the sandbox is already running {MaxRunning} commands. Wait for one to finish, or cancel it"
             );
         }
 
@@ -261,7 +261,7 @@ internal sealed class SandboxCommands
         }
         else if (!_scope.IsStopped)
         {
-            await FinishAsync(command, TaskExits.Create(Outcome.NodeLost, "the node restarted, and lost track of the command"));
+            await FinishAsync(command, TaskExits.Create(Outcome.NodeLost, "the node restarted and lost track of the command"));
         }
     }
 

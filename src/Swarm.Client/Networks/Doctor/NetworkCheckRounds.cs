@@ -6,7 +6,7 @@ namespace Swarm.Client;
 
 /// <summary>A network that nodes could not join for a check.</summary>
 /// <param name="Reason">
-/// The reason reported by the managers, such as <c>network front has no free address. Remove tasks from this network</c>.
+/// The reason reported by the managers, such as <c>network front has no free addresses. Remove tasks from this network</c>.
 /// </param>
 internal sealed record SkippedNetwork(Network Network, string Reason);
 

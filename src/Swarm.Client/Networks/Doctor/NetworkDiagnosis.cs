@@ -11,7 +11,7 @@ namespace Swarm.Client;
 /// <summary>Diagnoses problems from the check results and identifies who can fix them. Has no side effects.</summary>
 internal static class NetworkDiagnosis
 {
-    private const string Operator = "an operator of the cluster";
+    private const string Operator = "a cluster operator";
 
     /// <summary>Creates the report.</summary>
     /// <param name="state">The cluster state.</param>
@@ -39,7 +39,7 @@ internal static class NetworkDiagnosis
                 .Select(static n => new NetworkProblem(
                     $"{n.Name} cannot check its networks: {n.Error}",
                     AdministratorOf(n.Name),
-                    $"correct this on {n.Name}"
+                    $"fix this on {n.Name}"
                 )),
             .. FindFailures(nodes),
             .. paths,
@@ -67,7 +67,7 @@ internal static class NetworkDiagnosis
         string[] sentences = skipped.Reason.Split(". ", 2);
         string advice = sentences is [_, { Length: > 0 } second]
             ? char.ToLowerInvariant(second[0]) + second[1..]
-            : "correct this, and check the network again";
+            : "fix this, then check the network again";
         return new NetworkProblem($"{sentences[0]}, so it was not checked", Operator, advice);
     }
 
@@ -80,10 +80,10 @@ internal static class NetworkDiagnosis
         let service = state.Services.FirstOrDefault(s => s.Id == waiting.Key.ServiceId)
         where service is not null || waiting.Key.ServiceId.Length == 0
         select new NetworkProblem(
-            $"{(service is null ? "a container of a user cannot start" : NetworkCheckPlan.NameOf(service) + " cannot start a task")}: "
+            $"{(service is null ? "a standalone container cannot start" : NetworkCheckPlan.NameOf(service) + " cannot start a task")}: "
                 + waiting.Key.Reason,
             Operator,
-            "free or add what is missing. The tasks then start without a further command"
+            "free up or add the missing resource. The tasks will then start automatically"
         );
 
     private static IEnumerable<NetworkProblem> FindWaitingNodes(IReadOnlyList<NodeCheckResults> nodes) =>
@@ -93,7 +93,7 @@ internal static class NetworkDiagnosis
         select new NetworkProblem(
             $"{NameText.List([.. names])} cannot check networks: {names.Key}",
             Operator,
-            "free or add what is missing, and check again"
+            "free up or add the missing resource, then check again"
         );
 
     private static IEnumerable<NetworkProblem> FindFailures(IReadOnlyList<NodeCheckResults> nodes) =>
@@ -103,7 +103,7 @@ internal static class NetworkDiagnosis
         select new NetworkProblem(
             $"{node.Name} reports: {result.Error.TrimEnd('.')}",
             AdministratorOf(node.Name),
-            $"do what {node.Name} reports. The node tries again by itself"
+            $"fix the problem that {node.Name} reports. The node retries automatically"
         );
 
     private static IEnumerable<NetworkProblem> FindNames(
@@ -131,12 +131,12 @@ internal static class NetworkDiagnosis
 
         foreach (NodeCheckResults node in nodes)
         {
-            string advice = $"restart the program of the node on {node.Name}. Running tasks continue";
+            string advice = $"restart the node process on {node.Name}. Running tasks are not affected";
             NetworkCheckResult[] results = [.. node.Of(NetworkCheckKind.Name).Where(r => expected.ContainsKey(r.Check.Target))];
             if (results.Length > 0 && Array.TrueForAll(results, static r => r.Error.Length > 0))
             {
                 yield return new NetworkProblem(
-                    $"tasks on {node.Name} cannot look up names: {results[0].Error}",
+                    $"tasks on {node.Name} cannot resolve names: {results[0].Error}",
                     AdministratorOf(node.Name),
                     advice
                 );
@@ -147,7 +147,7 @@ internal static class NetworkDiagnosis
             if (unknown.Length > 0)
             {
                 yield return new NetworkProblem(
-                    $"tasks on {node.Name} do not find these names: {NameText.List(unknown)}",
+                    $"tasks on {node.Name} cannot resolve these names: {NameText.List(unknown)}",
                     AdministratorOf(node.Name),
                     advice
                 );
@@ -157,11 +157,11 @@ internal static class NetworkDiagnosis
             [
                 .. results
                     .Where(r => r.Value.Length > 0 && !expected[r.Check.Target].IsSupersetOf(r.Value.Split(',')))
-                    .Select(r => $"{r.Check.Target} at {r.Value} instead of {string.Join(',', expected[r.Check.Target].Order())}"),
+                    .Select(r => $"{r.Check.Target} to {r.Value} instead of {string.Join(',', expected[r.Check.Target].Order())}"),
             ];
             if (wrong.Length > 0)
             {
-                yield return new NetworkProblem($"tasks on {node.Name} find {NameText.List(wrong)}", AdministratorOf(node.Name), advice);
+                yield return new NetworkProblem($"tasks on {node.Name} resolve {NameText.List(wrong)}", AdministratorOf(node.Name), advice);
             }
         }
     }
@@ -195,7 +195,7 @@ internal static class NetworkDiagnosis
                     if (from.Length > 0 && from.Length == tested)
                     {
                         yield return new NetworkProblem(
-                            $"{name} accepts no connections on port {endPoint.Port}",
+                            $"{name} is not accepting connections on port {endPoint.Port}",
                             OwnerOf(service),
                             ListenAdvice(service, endPoint.Port)
                         );
@@ -205,7 +205,7 @@ internal static class NetworkDiagnosis
                         yield return new NetworkProblem(
                             $"tasks on {NameText.List(from)} cannot connect to {name} on port {endPoint.Port}, but tasks on other nodes can",
                             AdministratorOf(NameText.List(from)),
-                            "restart the program of the node there. Running tasks continue"
+                            "restart the node process there. Running tasks are not affected"
                         );
                     }
                 }
@@ -240,7 +240,7 @@ internal static class NetworkDiagnosis
                 tasks[service.Id]
             ) into names
             where names.Key.Length > 0
-            select $"the addresses of clients are translated for {NameText.List([.. names])}, because {names.Key}";
+            select $"client addresses are translated for {NameText.List([.. names])} because {names.Key}";
 
         // Client addresses are unknown, but they are often in the same subnet as the nodes.
         IEnumerable<string> ofRanges =
@@ -249,7 +249,8 @@ internal static class NetworkDiagnosis
                 IPAddress.TryParse(DataPath.GetAddress(n), out IPAddress? at) && range.Contains(at)
             )
             where node is not null
-            select $"the addresses of clients in {range} are translated, because a network of the cluster has this range. {NameText.Of(node)} is in it, too";
+            select $"client addresses in {range} are translated because a cluster network uses this range. {NameText.Of(node)} is also in "
+                + "this range";
         return ofPorts.Concat(ofRanges);
     }
 
@@ -280,7 +281,7 @@ internal static class NetworkDiagnosis
         string[] ofEngines = [.. state.NetworksOfEngines.Select(static n => n.Spec?.Annotations?.Name ?? n.Id)];
         if (ofEngines.Length > 0)
         {
-            notes.Add($"these networks were not checked, because their tasks run on Docker Engines: {NameText.List(ofEngines)}");
+            notes.Add($"these networks were not checked because their tasks run on Docker Engines: {NameText.List(ofEngines)}");
         }
 
         string[] others =
@@ -298,7 +299,7 @@ internal static class NetworkDiagnosis
         string[] ports = [.. NetworkCheckPlan.GetUncheckedPorts(state)];
         if (ports.Length > 0)
         {
-            notes.Add($"these published ports were not checked, because only TCP has connections: {NameText.List(ports)}");
+            notes.Add($"these published ports were not checked because only TCP ports can be probed: {NameText.List(ports)}");
         }
 
         notes.AddRange(FindTranslated(state));

@@ -142,8 +142,8 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"another check is in progress, because the service {ServiceName} exists. Wait for its end. "
-                    + $"If that check was killed, run 'swarmctl service rm {ServiceName}'.",
+                $"another check is in progress (the service {ServiceName} exists). Wait for it to finish. If that check was killed, run "
+                    + $"'swarmctl service rm {ServiceName}'.",
                 e
             );
         }
@@ -204,6 +204,6 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             TaskState.Complete => "",
             var state when state.IsTerminal() => TaskReasons.Of(task) is { Length: > 0 } reason ? reason : "its task was stopped",
             _ when TaskReasons.Of(task) is { Length: > 0 } reason => reason,
-            _ => $"its checks did not end within {timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s",
+            _ => $"its checks did not finish within {timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s",
         };
 }

@@ -68,9 +68,9 @@ internal static class PathDiagnosis
         where lost.Contains((node.Id, node.Id))
         let name = NameText.Of(node)
         select new NetworkProblem(
-            $"the tasks on {name} do not even respond to other tasks on {name}",
+            $"tasks on {name} are unreachable even from other tasks on {name}",
             NetworkDiagnosis.AdministratorOf(name),
-            $"restart the program of the node on {name}. If this does not help, look for errors about networks in its log"
+            $"restart the node process on {name}. If that does not help, check its log for network errors"
         );
 
     private static IEnumerable<NetworkProblem> FindBrokenPaths(
@@ -93,8 +93,8 @@ internal static class PathDiagnosis
             string second = NameText.Of(isThereLost ? other : one);
             yield return new NetworkProblem(
                 isThereLost && isBackLost
-                    ? $"tasks on {first} and {second} do not reach each other{suffix}"
-                    : $"tasks on {first} do not reach tasks on {second}{suffix}",
+                    ? $"tasks on {first} and {second} cannot reach each other{suffix}"
+                    : $"tasks on {first} cannot reach tasks on {second}{suffix}",
                 $"the administrator of the firewalls between {first} and {second}",
                 $"allow {traffic} between {DataPath.GetAddress(one)} and {DataPath.GetAddress(other)}, in both directions"
             );
@@ -123,9 +123,9 @@ internal static class PathDiagnosis
             yield return missing.Length == sent.Count()
                 ? DescribeBroken(receiver, task, node)
                 : new NetworkProblem(
-                    $"tasks on {NameText.List(from)} do not reach the {task} on {node}, but reach other tasks there",
+                    $"tasks on {NameText.List(from)} cannot reach the {task} on {node}, but can reach other tasks there",
                     NetworkDiagnosis.AdministratorOf(NameText.List(from)),
-                    "restart the program of the node there. Running tasks continue"
+                    "restart the node process there. Running tasks are not affected"
                 );
         }
     }
@@ -133,7 +133,7 @@ internal static class PathDiagnosis
     // The cluster cannot replace a user-attached container.
     private static NetworkProblem DescribeBroken(ClusterTask receiver, string task, string node)
     {
-        string description = $"the {task} on {node} has lost its connection to its networks";
+        string description = $"the {task} on {node} has lost network connectivity";
         if (
             receiver is { ServiceId: "" } or { JobIteration: not null }
             && receiver.Spec?.Restart?.Condition == Swarm.Api.RestartPolicy.Types.RestartCondition.None
@@ -141,14 +141,14 @@ internal static class PathDiagnosis
         {
             return new NetworkProblem(
                 description,
-                "an operator of the cluster",
+                "a cluster operator",
                 "remove its sandbox, run or batch job, and start a new one"
             );
         }
 
         return receiver.Spec?.Attachment is not null
             ? new NetworkProblem(description, NetworkDiagnosis.AdministratorOf(node), $"run 'docker restart' for this container on {node}")
-            : new NetworkProblem(description, "an operator of the cluster", "replace the task: run 'swarmctl network doctor --repair'")
+            : new NetworkProblem(description, "a cluster operator", "replace the task: run 'swarmctl network doctor --repair'")
             {
                 TaskToReplace = receiver.Id,
             };
@@ -162,10 +162,10 @@ internal static class PathDiagnosis
         let other = NameText.Of(pair.Other)
         let size = sizes.Min()
         select new NetworkProblem(
-            $"packets of more than {size} bytes are lost between tasks on {one} and {other}, so large responses never arrive",
+            $"packets larger than {size} bytes are dropped between tasks on {one} and {other}, so large responses never arrive",
             $"the administrator of the links between {one} and {other}",
             "allow larger packets on these links"
-                + (size < MinTaskMtu ? "" : $", or create the networks again with --opt {NetworkObjects.MtuOption}={size + TunnelHeaders}")
+                + (size < MinTaskMtu ? "" : $", or recreate the networks with --opt {NetworkObjects.MtuOption}={size + TunnelHeaders}")
         );
 
     // Returns each unordered pair of distinct nodes, sorted by name.

@@ -36,9 +36,9 @@ internal static class PortDiagnosis
             if (PortReports.FindMissingAddress(target.Service, target.Port, all) is { } address)
             {
                 yield return new NetworkProblem(
-                    $"{what} is not published, because no node has the address {address}",
+                    $"{what} is not published because no node has the address {address}",
                     NetworkDiagnosis.OwnerOf(target.Service),
-                    "publish the port at an address of a node, or without an address"
+                    "publish the port on a node's address, or without an address"
                 );
                 continue;
             }
@@ -57,7 +57,7 @@ internal static class PortDiagnosis
             if (silent.Length == port.Count())
             {
                 yield return new NetworkProblem(
-                    $"{what} accepts no connections on any node: {closed[0].Error}",
+                    $"{what} is not accepting connections on any node: {closed[0].Error}",
                     NetworkDiagnosis.OwnerOf(target.Service),
                     NetworkDiagnosis.ListenAdvice(target.Service, (int)target.Port.TargetPort)
                 );
@@ -65,7 +65,7 @@ internal static class PortDiagnosis
             else if (silent.Length > 0)
             {
                 yield return new NetworkProblem(
-                    $"{what} does not respond on {NameText.List(silent)}: {closed[^1].Error}",
+                    $"{what} is not responding on {NameText.List(silent)}: {closed[^1].Error}",
                     NetworkDiagnosis.AdministratorOf(NameText.List(silent)),
                     $"check that no other program there uses the port: 'ss -ltnp sport = {Number(target)}'. Also check its firewall"
                 );

@@ -88,7 +88,7 @@ public class TaskExec : IAsyncDisposable
             }
         }
 
-        throw new SwarmException(SwarmErrorCode.Unavailable, "the connection to the program ended. The program was stopped");
+        throw new SwarmException(SwarmErrorCode.Unavailable, "the connection to the program was closed. The program was stopped");
     }
 
     /// <summary>Terminates the process if it is still running, and closes the connection.</summary>

@@ -104,7 +104,7 @@ public sealed partial class ServiceBuilder
                 "replicated-job" => spec =>
                     spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = replicas, TotalCompletions = replicas },
                 "global-job" => static spec => spec.GlobalJob = new GlobalJob(),
-                _ => throw new ArgumentException($"'{mode}' is not a mode of services.", nameof(mode)),
+                _ => throw new ArgumentException($"'{mode}' is not a valid service mode.", nameof(mode)),
             }
         );
 

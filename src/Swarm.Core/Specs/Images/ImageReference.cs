@@ -166,7 +166,7 @@ public sealed partial record ImageReference(string Registry, string Repository, 
 
         if (IdPattern().IsMatch(text))
         {
-            return "it is an image id, but a name is required";
+            return "it is an image ID, but a name is required";
         }
 
         if (!RegistryPattern().IsMatch(Registry))
@@ -176,12 +176,12 @@ public sealed partial record ImageReference(string Registry, string Repository, 
 
         if (Repository.AsSpan().ContainsAnyInRange('A', 'Z'))
         {
-            return "the repository name must be in lower case";
+            return "the repository name must be lowercase";
         }
 
         if (!RepositoryPattern().IsMatch(Repository))
         {
-            return "the repository name can contain only lower-case letters and digits, with '.', '_', '__' or '-' between them";
+            return "the repository name can contain only lowercase letters and digits, with '.', '_', '__' or '-' between them";
         }
 
         return null;

@@ -25,7 +25,7 @@ internal static class TextRules
     public static readonly SpecRule CpuDigits = new(
         "text-cpu-digits",
         InvalidArgument,
-        "use at most nine digits after the point, such as 0.5"
+        "use at most nine decimal places, such as 0.5"
     );
 
     /// <summary>A ratio must be from 0 to 1.</summary>
@@ -42,7 +42,7 @@ internal static class TextRules
     );
 
     /// <summary>A port field must not be repeated. Argument: the field.</summary>
-    public static readonly SpecRule PortRepeated = new("text-port-repeated", InvalidArgument, "it has {0} twice");
+    public static readonly SpecRule PortRepeated = new("text-port-repeated", InvalidArgument, "{0} is specified twice");
 
     /// <summary>A port number must be in range. Argument: the input.</summary>
     public static readonly SpecRule PortNumber = new("text-port-number", InvalidArgument, "{0} is not a port number from 0 to 65535");
@@ -51,7 +51,7 @@ internal static class TextRules
     public static readonly SpecRule PortProtocol = new(
         "text-port-protocol",
         InvalidArgument,
-        "{0} is not a protocol: use tcp, udp or sctp"
+        "{0} is not a valid protocol: use tcp, udp or sctp"
     );
 
     /// <summary>The target and published ports must use the same protocol.</summary>
@@ -82,7 +82,7 @@ internal static class TextRules
     public static readonly SpecRule PublishAddress = new(
         "text-publish-address",
         InvalidArgument,
-        "{0} is not an IP address, such as in 10.0.0.5:30000:80"
+        "{0} is not a valid IP address: use a mapping such as 10.0.0.5:30000:80"
     );
 
     /// <summary>Local-only forwarding requires ingress mode.</summary>
@@ -96,21 +96,21 @@ internal static class TextRules
     internal static readonly SpecRule PublishKeepAddress = new(
         "text-publish-keep-address",
         InvalidArgument,
-        "keep-address=false works only with mode=ingress: with mode=host, tasks always see the address of the client"
+        "keep-address=false works only with mode=ingress: with mode=host, tasks always see the client address"
     );
 
     /// <summary>Mappings to the same target port must use the same options. Argument: the port.</summary>
     internal static readonly SpecRule PublishOptionsShared = new(
         "text-publish-options-shared",
         InvalidArgument,
-        "port {0} of the tasks is published more than once: use the same address and the same values of local and keep-address for each of them"
+        "target port {0} is published more than once: use the same address and the same values of local and keep-address for each of them"
     );
 
     /// <summary>A subnet must be in CIDR notation.</summary>
     public static readonly SpecRule Subnet = new(
         "text-subnet",
         InvalidArgument,
-        "use an address and the prefix length, such as 10.5.0.0/24"
+        "use CIDR notation, such as 10.5.0.0/24"
     );
 
     /// <summary>An IP address must be well formed.</summary>
@@ -148,7 +148,7 @@ internal static class TextRules
     public static readonly SpecRule MountOptions = new(
         "text-mount-options",
         InvalidArgument,
-        "{0} work only for the type {1}: add type={1}"
+        "{0} apply only to type {1}: add type={1}"
     );
 
     /// <summary>A Boolean field must be true or false. Argument: the field.</summary>
@@ -158,7 +158,7 @@ internal static class TextRules
     public static readonly SpecRule ExternalCa = new(
         "text-external-ca",
         InvalidArgument,
-        "use protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign, and cacert=FILE if the authority has another root certificate"
+        "use protocol=cfssl,url=https://HOST:PORT/api/v1/cfssl/sign, and cacert=FILE if the CA uses a different root certificate"
     );
 
     /// <summary>A hosts entry must have the form NAME:ADDRESS.</summary>
@@ -168,27 +168,28 @@ internal static class TextRules
     public static readonly SpecRule RegistryCredentials = new(
         "text-registry-credentials",
         InvalidArgument,
-        "the registry credentials are not JSON in base64"
+        "the registry credentials are not base64-encoded JSON"
     );
 
     /// <summary>A security option must be recognized. Argument: the input.</summary>
     public static readonly SpecRule SecurityOption = new(
         "text-security-option",
         InvalidArgument,
-        "'{0}' is not a security option: use no-new-privileges, seccomp=PROFILE, apparmor=PROFILE, label=type:TYPE or credentialspec=file://NAME"
+        "'{0}' is not a valid security option: use no-new-privileges, seccomp=PROFILE, apparmor=PROFILE, label=type:TYPE or "
+            + "credentialspec=file://NAME"
     );
 
     /// <summary>A seccomp profile must be valid JSON.</summary>
     public static readonly SpecRule SeccompProfile = new(
         "text-seccomp",
         InvalidArgument,
-        "the seccomp profile is not valid JSON: use unconfined, builtin or the text of a profile"
+        "the seccomp profile is not valid JSON: use unconfined, builtin or the contents of a profile"
     );
 
     /// <summary>A placement preference must have the form spread=LABEL.</summary>
     public static readonly SpecRule Spread = new(
         "text-spread",
         InvalidArgument,
-        "use spread=LABEL with a label of the node or of its engine, such as spread=node.labels.zone"
+        "use spread=LABEL with a node or engine label, such as spread=node.labels.zone"
     );
 }

@@ -15,14 +15,14 @@ public static partial class SpecRules
     public static readonly SpecRule DataVersionLabels = new(
         "data-version",
         InvalidArgument,
-        "the name {0} does not match the labels {1} and {2}: the name of version 2 of password is password.v2"
+        "the name {0} does not match the labels {1} and {2}: for example, version 2 of password must be named password.v2"
     );
 
     /// <summary>A secret cannot have both data and a driver. Argument: the driver.</summary>
     public static readonly SpecRule SecretDriverData = new(
         "secret-driver-data",
         InvalidArgument,
-        "the data of the secret comes from driver {0}: remove the data or the driver"
+        "the secret's data comes from driver {0}: remove the data or the driver"
     );
 
     /// <summary>The template language must be "golang". Arguments: the object kind and the language.</summary>
@@ -53,7 +53,6 @@ public static partial class SpecRules
     public static readonly SpecRule ClusterExternalCa = new(
         "cluster-external-ca",
         InvalidArgument,
-        "the address \"{0}\" of an external certificate authority is not valid: use the protocol cfssl and an address such as "
-            + "https://ca.example.com:8888/api/v1/cfssl/sign"
+        "invalid external CA address \"{0}\": use the protocol cfssl and an address such as https://ca.example.com:8888/api/v1/cfssl/sign"
     );
 }

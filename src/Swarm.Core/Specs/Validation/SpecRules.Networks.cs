@@ -40,7 +40,7 @@ public static partial class SpecRules
     public static readonly SpecRule NetworkSettingsSource = new(
         "network-settings-source",
         InvalidArgument,
-        "an overlay network cannot have the settings {0} of the nodes: use the driver bridge, ipvlan or macvlan"
+        "an overlay network cannot use the node-local configuration {0}: use the driver bridge, ipvlan or macvlan"
     );
 
     /// <summary>The IPAM driver must be "default". Argument: the driver.</summary>

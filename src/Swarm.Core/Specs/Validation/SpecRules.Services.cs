@@ -17,7 +17,7 @@ public static partial class SpecRules
     public static readonly SpecRule ReplicaCount = new(
         "replica-count",
         InvalidArgument,
-        "{0} replicas are too many for one service: use at most {1}"
+        "{0} replicas exceeds the per-service limit: use at most {1}"
     );
 
     /// <summary>The placement strategy and priority labels must be valid. Argument: the error.</summary>

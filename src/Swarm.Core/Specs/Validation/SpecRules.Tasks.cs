@@ -45,7 +45,7 @@ public static partial class SpecRules
     public static readonly SpecRule TextLength = new(
         "text-length",
         InvalidArgument,
-        "{0} has {1} bytes, but Linux accepts at most {2}: use a config or a secret for large values"
+        "{0} is {1} bytes, but Linux accepts at most {2}: use a config or a secret for large values"
     );
 
     /// <summary>A container must specify an image.</summary>
@@ -58,7 +58,7 @@ public static partial class SpecRules
     public static readonly SpecRule StopSignal = new(
         "stop-signal",
         InvalidArgument,
-        "{0}: \"{1}\" is not a signal: use a name such as SIGTERM, or a number from 1 to 64"
+        "{0}: \"{1}\" is not a valid signal: use a name such as SIGTERM, or a number from 1 to 64"
     );
 
     /// <summary>The stop grace period must not be negative. Argument: the spec section.</summary>

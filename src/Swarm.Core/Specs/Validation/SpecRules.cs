@@ -14,7 +14,7 @@ public static partial class SpecRules
     public static readonly SpecRule SpecSize = new(
         "spec-size",
         InvalidArgument,
-        "the {0} spec has {1} bytes, but the maximum is {2}: move large data to configs"
+        "the {0} spec is {1} bytes, but the maximum is {2}: move large data to configs"
     );
 
     /// <summary>An object must have a name.</summary>

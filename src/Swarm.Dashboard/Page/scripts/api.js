@@ -72,13 +72,13 @@ async function call(path, options = {}) {
   try {
     response = await fetch(`api/${path}`, { ...options, headers: withSession(options.headers) });
   } catch {
-    throw new ApiError('The server does not respond. Check your connection to it.', 0);
+    throw new ApiError('The server is not responding. Check your connection.', 0);
   }
 
   if (response.ok) return response;
   if (response.status === 401) signInAgain(response);
   const body = await response.json().catch(() => null);
-  throw new ApiError(body?.error ?? `The server responded with the status ${response.status}.`, response.status);
+  throw new ApiError(body?.error ?? `The server responded with status ${response.status}.`, response.status);
 }
 
 // An application with its own authentication serves its own sign-in page.

@@ -41,7 +41,7 @@ export const polled = (path, version = '') => details(path, `${version} ${genera
 
 /** Polls work data every five seconds. Only the leader has it, so it is unavailable without one. */
 export function fromLeader(path, values = {}) {
-  if (app.cluster.problem) return { error: new Error('This is not known now, because only a leader of the managers can tell.') };
+  if (app.cluster.problem) return { error: new Error('This data is unavailable while the cluster has no leader.') };
   return details(withQuery(path, values), `${generation} ${Math.floor(Date.now() / workInterval)}`);
 }
 

@@ -41,7 +41,7 @@ onRefresh(() => {
   const features = polled('features');
   app.features = { ...features.data, sandboxes: usesSandboxes() };
   const isReady = app.cluster.isLoaded && (features.data || features.error || app.cluster.problem);
-  const { title, content, section } = isReady ? view(current) : { title: 'Connecting', content: empty('Waiting for the state of the cluster…') };
+  const { title, content, section } = isReady ? view(current) : { title: 'Connecting', content: empty('Waiting for cluster state…') };
 
   // If there are containers too, work pages share one tab.
   const isBelowWork = section !== undefined && !isApplication(app.cluster, app.features);
@@ -52,7 +52,7 @@ onRefresh(() => {
     app.cluster.problem && h('p', { key: 'problem', class: 'panel error', role: 'alert' }, app.cluster.problem),
     h('div', { key: pageOf(current), class: 'page' },
       isReady && current.parts.length === 0 && moreTabs(tab),
-      isBelowWork && h('div', { key: 'work' }, subtabs('Pages about work', [], section || 'work', workTabs(app.features, 'work'))),
+      isBelowWork && h('div', { key: 'work' }, subtabs('Work pages', [], section || 'work', workTabs(app.features, 'work'))),
       content));
   if (hasNewPage) {
     hasNewPage = false;
@@ -98,5 +98,5 @@ function view({ name, parts, query }) {
   if (name === 'volumes') return volumesView();
   if (name === 'changes') return changesView();
   if (name === 'tasks' && parts.length > 0) return taskView(parts);
-  return missing('page', { title: 'First page', address: '#/' });
+  return missing('page', { title: 'Home', address: '#/' });
 }

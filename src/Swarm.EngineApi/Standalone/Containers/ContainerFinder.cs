@@ -39,7 +39,7 @@ internal static class ContainerFinder
         return container.IsReady
             ? (container, member)
             : throw EngineApiException.Unavailable(
-                $"the engine of the container {container.FullName} does not respond: {member.Status.Problem}"
+                $"the engine hosting container {container.FullName} is not responding: {member.Status.Problem}"
             );
     }
 

@@ -86,7 +86,7 @@ internal sealed class ContainerPlacer
         HashSet<string> allowed = [.. Nodes.Nodes.Where(static n => n.IsReady).Select(static n => n.Id)];
         if (allowed.Count == 0)
         {
-            throw EngineApiException.Unavailable("No Docker Engine responds. \"docker info\" shows the reasons.");
+            throw EngineApiException.Unavailable("No Docker Engine is responding. Run \"docker info\" for details.");
         }
 
         foreach (EngineCondition condition in conditions.Where(static c => !c.IsPreference))
@@ -94,7 +94,7 @@ internal sealed class ContainerPlacer
             allowed.IntersectWith(condition.Engines);
             if (allowed.Count == 0)
             {
-                throw EngineApiException.Unavailable($"no Docker Engine is suitable: {Explain(conditions, condition)}");
+                throw EngineApiException.Unavailable($"no suitable Docker Engine: {Explain(conditions, condition)}");
             }
         }
 
@@ -115,7 +115,7 @@ internal sealed class ContainerPlacer
         }
 
         return decision.Failure is { } failure
-            ? throw EngineApiException.Unavailable($"no Docker Engine is suitable: {failure.Text}")
+            ? throw EngineApiException.Unavailable($"no suitable Docker Engine: {failure.Text}")
             : decision;
     }
 
@@ -124,7 +124,7 @@ internal sealed class ContainerPlacer
     {
         if (last.Engines.Count == 0)
         {
-            return $"none meets the condition \"{last.Text}\"";
+            return $"none satisfies \"{last.Text}\"";
         }
 
         IEnumerable<string> texts = conditions
@@ -132,7 +132,7 @@ internal sealed class ContainerPlacer
             .Select(condition =>
                 $"{condition.Text} ({string.Join(", ", condition.Engines.Select(GetName).Order(StringComparer.Ordinal))})"
             );
-        return $"none that responds meets all conditions: {string.Join("; ", texts)}";
+        return $"no available engine satisfies all conditions: {string.Join("; ", texts)}";
     }
 
     private string GetName(string engineId) => Nodes.TryGetNode(engineId, out NodeInfo? node) ? node.Node.Description.Hostname : engineId;

@@ -151,7 +151,7 @@ internal sealed record EngineReply(int Status, string ContentType, ReadOnlyMemor
             IsSuccess ? StatusCodes.Status502BadGateway : Status,
             JsonFields.Parse(Body.Span).GetText("message") is { Length: > 0 } text
                 ? text
-                : $"the Docker Engine returned the status {Status}"
+                : $"the Docker Engine returned status {Status}"
         );
 
     /// <summary>Sends the response to the client.</summary>

@@ -89,7 +89,7 @@ internal sealed class EngineReader(Uri endpoint, EngineClient client, TimeSpan l
         }
         catch (Exception e) when (EngineLink.IsConnectionError(e))
         {
-            throw EngineApiException.Unavailable($"the connection ended: {e.Message}");
+            throw EngineApiException.Unavailable($"the connection was lost: {e.Message}");
         }
     }
 

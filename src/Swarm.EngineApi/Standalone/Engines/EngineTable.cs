@@ -40,8 +40,9 @@ internal sealed class EngineTable(ContainerPlacer placer)
         if (other is not null)
         {
             return other.Details.Id == details.Id
-                ? $"it has the same id as the engine at {other.Address}. If it is another machine, remove /var/lib/docker/engine-id there"
-                : $"it has the same name as the engine at {other.Address}: {details.Name}. Change the host name of one machine";
+                ? $"it has the same ID as the engine at {other.Address}. If it is a different machine, remove "
+                    + "/var/lib/docker/engine-id there"
+                : $"it has the same name as the engine at {other.Address}: {details.Name}. Change the hostname of one of the machines";
         }
 
         // A different engine may have taken over this address.

@@ -107,7 +107,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         if (ready.Length == 0)
         {
             IEnumerable<string> problems = Members.Select(static m => $"{m.Address}: {m.Status.Problem}");
-            throw EngineApiException.Unavailable($"No Docker Engine responds. {string.Join("; ", problems)}");
+            throw EngineApiException.Unavailable($"No Docker Engine is responding. {string.Join("; ", problems)}");
         }
 
         return names is not { Count: > 0 } ? ready : [.. ready.Where(m => names.Contains(m.Details!.Name) || names.Contains(m.Details.Id))];

@@ -80,7 +80,7 @@ internal static class ImagePull
         }
         catch (Exception e) when (EngineLink.IsConnectionError(e) && !cancellationToken.IsCancellationRequested)
         {
-            return (progress, EngineApiException.Unavailable($"the connection ended: {e.Message}"));
+            return (progress, EngineApiException.Unavailable($"the connection was lost: {e.Message}"));
         }
     }
 

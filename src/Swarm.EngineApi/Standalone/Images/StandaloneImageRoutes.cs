@@ -59,7 +59,7 @@ internal sealed class StandaloneImageRoutes(StandaloneCluster cluster)
                 throw some.Length == 0
                     ? Missing(image)
                     : EngineApiException.BadRequest(
-                        $"no Docker Engine has all of these images: {string.Join(", ", images)}. Save them one after the other."
+                        $"no Docker Engine has all of these images: {string.Join(", ", images)}. Save them separately."
                     );
             }
         }

@@ -65,8 +65,8 @@ internal sealed class StandaloneNetworkRoutes(StandaloneCluster cluster, ObjectC
         if (reply.IsNotFound && await cluster.FindObjectsAsync(request, Start, reference) is [var other, ..] && other.Member != member)
         {
             throw EngineApiException.BadRequest(
-                $"the network {name} is on {other.Engine.Name}, but the container {found.FullName} is on another engine. "
-                    + "A network connects only containers of its engine."
+                $"network {name} is on {other.Engine.Name}, but container {found.FullName} is on another engine. "
+                    + "A network can only connect containers on the same engine."
             );
         }
 

@@ -42,7 +42,7 @@ internal sealed class StandaloneSystemRoutes(StandaloneCluster cluster)
                 throw new EngineApiException(
                     StatusCodes.Status501NotImplemented,
                     $"{request.Http.Request.Method} {request.Http.Request.Path} is not supported: this is a cluster of Docker Engines without Swarm "
-                        + "mode. For services, start swarmd without --standalone."
+                        + "mode. To use services, start swarmd without --standalone."
                 )
         );
     }

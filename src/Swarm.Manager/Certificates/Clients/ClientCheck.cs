@@ -74,7 +74,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "Permission denied: this client was revoked, or the cluster does not allow this on workers"
+                "Permission denied: this client was revoked, or the cluster does not allow this call from workers"
             );
         }
     }

@@ -55,7 +55,7 @@ internal static class ClientRecords
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "a client with this key was revoked. Create a new key for the new client"
+                "a client with this key has been revoked. Create a new key for the new client"
             );
         }
 
@@ -79,7 +79,8 @@ internal static class ClientRecords
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,
-                    $"client {client.Name} already exists with other permissions. Revoke it with 'swarmctl client revoke {client.Name}'"
+                    $"client {client.Name} already exists with different permissions. "
+                        + $"Revoke it with 'swarmctl client revoke {client.Name}'"
                 );
             }
 
@@ -147,7 +148,7 @@ internal static class ClientRecords
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: the cluster is not set up yet.</exception>
     public static Cluster GetCluster(IStoreReader state) =>
         state.All<Cluster>().FirstOrDefault()
-        ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
+        ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not initialized yet. Try again in a moment");
 
     private static Resource? Find(IStoreReader state, string name) =>
         state.GetByName<Resource>(NamePrefix + name) is { Kind: Kind } stored ? stored : null;

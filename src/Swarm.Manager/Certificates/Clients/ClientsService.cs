@@ -82,7 +82,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                "the leader does not know the addresses of the managers yet. Try again in a moment"
+                "the leader does not know the managers' addresses yet. Try again in a moment"
             );
         }
 
@@ -138,7 +138,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     {
         if (request.Client.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the name or the id of the client is missing");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "a client name or ID is required");
         }
 
         RevokeClientResponse response = await _writer.SubmitAsync<RevokeClientResponse>(
@@ -161,7 +161,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             { Restricted: true } => "make restricted calls to",
             { ReadOnly: true } => "read",
-            _ => "read and change",
+            _ => "read and modify",
         };
 
     private async Task<ByteString> SignAsync(
@@ -197,9 +197,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"'{request.Name}' is not a valid name for a client. "
-                    + $"Use 1 to {SwarmNames.MaxSecretName} letters, digits, '-', '_' and '.'. "
-                    + "The first and the last character must be a letter or a digit"
+                $"'{request.Name}' is not a valid client name. Use 1 to {SwarmNames.MaxSecretName} letters, digits, '-', '_' or '.', "
+                    + "starting and ending with a letter or digit"
             );
         }
 
@@ -208,7 +207,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the validity of a client must be from {MinValidity.TotalMinutes:0} minute to {MaxValidity.TotalDays:0.#} days"
+                $"a client's validity period must be between {MinValidity.TotalMinutes:0} minute and {MaxValidity.TotalDays:0.#} days"
             );
         }
 

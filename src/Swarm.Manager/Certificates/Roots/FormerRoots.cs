@@ -44,7 +44,7 @@ internal static class FormerRoots
         ManagedKinds.EnsureExists(
             tx,
             Kind,
-            "Certificates for nodes that were off while the root certificate changed. The managers write this resource."
+            "Certificates for nodes that were offline during a root CA rotation. Maintained by the managers."
         );
 
         tx.Create(

@@ -124,23 +124,22 @@ internal static partial class RootsLog
     [LoggerMessage(
         EventId = 280,
         Level = LogLevel.Warning,
-        Message = "No external certificate authority could sign the certificate of node {Node}. The manager tries again: {Reason}"
+        Message = "No external CA could sign the certificate for node {Node}. The manager will retry: {Reason}"
     )]
     public static partial void NotSigned(ILogger logger, string node, string reason);
 
     [LoggerMessage(
         EventId = 281,
         Level = LogLevel.Information,
-        Message = "The cluster now uses the new root certificate. The join tokens have changed. "
-            + "{Offline} nodes were not available. They get new certificates when they return"
+        Message = "The cluster now uses the new root certificate, and the join tokens have changed. "
+            + "{Offline} nodes were offline and will get new certificates when they reconnect"
     )]
     public static partial void Rotated(ILogger logger, int offline);
 
     [LoggerMessage(
         EventId = 282,
         Level = LogLevel.Error,
-        Message = "The new root certificate of the cluster cannot be used. Start the change again with "
-            + "'swarmctl cluster ca default --rotate': {Reason}"
+        Message = "The cluster's new root certificate cannot be used. Restart the rotation with 'swarmctl cluster ca default --rotate': {Reason}"
     )]
     public static partial void NotUsable(ILogger logger, string reason);
 }

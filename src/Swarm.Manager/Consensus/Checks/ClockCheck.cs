@@ -43,8 +43,8 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
             }
 
             string size = GoDuration.Format(TimeSpan.FromMinutes(Math.Round(error.Duration().TotalMinutes)));
-            return $"the clock of this machine is {size} {(error > TimeSpan.Zero ? "ahead of" : "behind")} the other managers. "
-                + "The cluster uses their time. Correct the clocks";
+            return $"this machine's clock is {size} {(error > TimeSpan.Zero ? "ahead of" : "behind")} the other managers. "
+                + "The cluster is using their time. Synchronize the clocks";
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed class StateCheck(
         {
             StoreView state = await findState(request.Index, context.CancellationToken)
                 ?? throw new RpcException(
-                    new Status(StatusCode.OutOfRange, $"this manager no longer has the state of entry {request.Index}")
+                    new Status(StatusCode.OutOfRange, $"this manager no longer has the state at entry {request.Index}")
                 );
             return new StateHashResponse { Hash = StateHash.Of(state) };
         });
@@ -117,8 +117,8 @@ internal sealed class StateCheck(
         if (_indexAtFailedRead == index && _standstill?.Index != index && !_stopping.IsCancellationRequested)
         {
             string problem =
-                $"this manager knows a leader, but no longer follows the log: it has applied nothing after entry {index} for a minute. "
-                + "Check its disk, and whether its messages reach the leader";
+                $"this manager has a leader but has stopped following the log: it has applied nothing after entry {index} for a minute. "
+                    + "Check its disk and whether its messages reach the leader";
             _standstill = new Standstill(index, problem);
             ConsensusLog.StateNotTrusted(logger, problem);
         }
@@ -165,8 +165,9 @@ internal sealed class StateCheck(
         {
             string nodeId = consensus.Members.Find(consensus.RaftId)?.NodeId ?? "";
             _difference =
-                $"the state of this manager differs from that of {string.Join(", ", different)} after entry {index}. Make a backup, and check the "
-                + $"memory of this machine. If the other managers are healthy, run 'swarmctl node demote {nodeId}', and promote this node again";
+                $"this manager's state differs from that of {string.Join(", ", different)} after entry {index}. "
+                    + "Make a backup and check this machine's memory. "
+                    + $"If the other managers are healthy, run 'swarmctl node demote {nodeId}', then promote this node again";
             ConsensusLog.StateNotTrusted(logger, _difference);
         }
     }

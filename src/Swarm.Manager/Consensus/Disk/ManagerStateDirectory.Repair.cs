@@ -104,10 +104,12 @@ public sealed partial class ManagerStateDirectory
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the log of this manager cannot be used: {Describe(e)}. It knows no other manager that could repair it. "
-                        + "If there are others, start them, and demote this node: hosts with Peers do that by themselves. "
-                        + "If it was the only manager, restore a backup into a new cluster. If only the last changes are damaged, you can continue without them: "
-                        + "start once with --force-new-cluster (in C#: SwarmNodeOptions.Recovery.ForceNewCluster). This fails if more is damaged",
+                    $"this manager's log is unusable: {Describe(e)}. It knows of no other manager that could repair it. "
+                        + "If there are others, start them and demote this node (hosts with Peers do this automatically). "
+                        + "If it was the only manager, restore a backup into a new cluster. "
+                        + "If only the most recent changes are corrupt, you can continue without them: "
+                        + "start once with --force-new-cluster (in C#: SwarmNodeOptions.Recovery.ForceNewCluster). "
+                        + "This fails if the corruption goes further",
                     e
                 );
             }
@@ -117,7 +119,7 @@ public sealed partial class ManagerStateDirectory
             }
             catch (LogKeyException e) when (raftId != 0)
             {
-                knownDamage = $"{KeysPath} was missing, damaged or too old, so {e.File} cannot be read";
+                knownDamage = $"{KeysPath} was missing, corrupt or out of date, so {e.File} cannot be read";
             }
 
             return BeginRepair(keys, identity, knownDamage ?? $"the files in {LogPath} are missing");
@@ -180,7 +182,7 @@ public sealed partial class ManagerStateDirectory
             return old.Path;
         });
 
-    private static string Describe(LogCorruptedException e) => $"{e.File} is damaged at offset {e.Offset}: {e.Finding}";
+    private static string Describe(LogCorruptedException e) => $"{e.File} is corrupt at offset {e.Offset}: {e.Finding}";
 
     private ManagerDisk? OpenWithoutLostEnd(ManagerKeys keys)
     {

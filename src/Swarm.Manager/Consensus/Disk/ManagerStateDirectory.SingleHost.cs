@@ -177,7 +177,7 @@ public sealed partial class ManagerStateDirectory
         {
             long? seconds = SnapshotFields.All.SelectMany(kind => kind.GetObjects(State)).Max(static o => o.Meta?.UpdatedAt?.Seconds);
             DateTimeOffset time = DateTimeOffset.FromUnixTimeSeconds(seconds ?? 0);
-            return string.Create(CultureInfo.InvariantCulture, $"{Source}, which has the changes up to {time:u}");
+            return string.Create(CultureInfo.InvariantCulture, $"{Source}, which contains changes up to {time:u}");
         }
     }
 }

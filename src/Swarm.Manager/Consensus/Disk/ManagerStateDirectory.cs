@@ -113,7 +113,7 @@ public sealed partial class ManagerStateDirectory
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"{JoiningPath} is damaged. Delete the file, then start this manager again to repeat the join",
+                    $"{JoiningPath} is corrupt. Delete the file, then restart this manager to retry the join",
                     e
                 );
             }
@@ -280,11 +280,11 @@ public sealed partial class ManagerStateDirectory
         }
         catch (Exception e) when (e is LogCorruptedException or LogKeyException or InvalidDataException)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the log of this manager cannot be used: {e.Message}", e);
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"this manager's log is unusable: {e.Message}", e);
         }
         catch (LogIOException e)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"the log of this manager cannot be used: {e.Message}", e);
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"this manager's log is unusable: {e.Message}", e);
         }
     }
 
@@ -304,9 +304,9 @@ public sealed partial class ManagerStateDirectory
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the manager in {Path} cannot become the only manager: its log was damaged, and it has not received the log again. Use another "
-                    + $"manager. If none is left, replace {LogName} and {ManagerKeys.FileName} by those of the newest directory in {OldLog.ParentName}, "
-                    + "and try again. Or start a new cluster, and restore a backup"
+                $"the manager in {Path} cannot become the only manager: its log was corrupt and has not been repaired yet. "
+                    + $"Use another manager. If none is left, replace {LogName} and {ManagerKeys.FileName} with the copies from the "
+                    + $"newest directory in {OldLog.ParentName} and try again, or start a new cluster and restore a backup"
             );
         }
 
@@ -329,9 +329,8 @@ public sealed partial class ManagerStateDirectory
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the manager in {Path} cannot become the only manager: "
-                    + $"it was removed from the group, or it was still joining ({e.Message}). Use another manager, or "
-                    + "start a new cluster and restore a backup",
+                $"the manager in {Path} cannot become the only manager: it was removed from the Raft group or was still joining "
+                    + $"({e.Message}). Use another manager, or start a new cluster and restore a backup",
                 e
             );
         }

@@ -153,7 +153,7 @@ internal sealed class ProtobufFieldReader(Stream content)
     {
         if (field.Length > Array.MaxLength)
         {
-            throw Damaged($"one object has {field.Length} bytes");
+            throw Damaged($"an object is too large ({field.Length} bytes)");
         }
 
         int length = (int)field.Length;
@@ -213,7 +213,7 @@ internal sealed class ProtobufFieldReader(Stream content)
     {
         if (!TryFill())
         {
-            throw Damaged("it is incomplete");
+            throw Damaged("it is truncated");
         }
     }
 

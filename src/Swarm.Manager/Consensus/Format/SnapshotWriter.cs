@@ -54,7 +54,7 @@ internal static class SnapshotWriter
         if (written != length)
         {
             throw new InvalidOperationException(
-                $"the objects of a snapshot have {written} bytes instead of {length}: an object was modified at the same time"
+                $"the snapshot's objects total {written} bytes instead of {length}: an object was modified concurrently"
             );
         }
     }

@@ -245,7 +245,7 @@ internal sealed class LeaderForwardingCall
                         throw new SwarmException(
                             SwarmErrorCode.OutcomeUnknown,
                             "the connection to the leader was lost during this call. The request may or may not have been executed. "
-                                + "Check the state before you try again",
+                                + "Check the state before retrying",
                             e
                         );
                     case ErrorAction.Return when e is RpcException answer && !route.IsLocal:
@@ -300,7 +300,7 @@ internal sealed class LeaderForwardingCall
             && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus)
         );
 
-    private const string LeadershipLost = "the connection ended, because the leader of the cluster changed";
+    private const string LeadershipLost = "the connection was closed because the cluster leader changed";
 
     /// <summary>Set once any part of the response has been sent, after which the call cannot be retried.</summary>
     private bool _hasResponded;
@@ -484,7 +484,7 @@ internal sealed class LeaderForwardingCall
     {
         if (_context.CancellationToken.IsCancellationRequested)
         {
-            return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
+            return new RpcException(new Status(StatusCode.Cancelled, "the call was canceled"));
         }
 
         bool isGivenUp =

@@ -61,7 +61,7 @@ internal static class KeyFile
     {
         if (file.Length < HeaderBytes + HashBytes || BinaryPrimitives.ReadUInt64LittleEndian(file) != Magic)
         {
-            throw Damaged(path, "it is not a key file of a manager");
+            throw Damaged(path, "it is not a manager key file");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
@@ -71,7 +71,7 @@ internal static class KeyFile
             || !SHA256.HashData(file[..^HashBytes]).AsSpan().SequenceEqual(file[^HashBytes..])
         )
         {
-            throw Damaged(path, "its checksum is wrong");
+            throw Damaged(path, "its checksum does not match");
         }
 
         if (version != FormatVersion)
@@ -79,7 +79,7 @@ internal static class KeyFile
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{path} has format version {version}, but this program supports only version {FormatVersion}. "
-                    + "Start the newer program that wrote the file"
+                    + "Use the newer release that wrote the file"
             );
         }
 
@@ -105,7 +105,7 @@ internal static class KeyFile
         int count = body.Length >= sizeof(uint) ? BinaryPrimitives.ReadInt32LittleEndian(body) : 0;
         if (count is < 1 or > KeyRing.MaxKeys || body.Length != sizeof(uint) + (count * AesGcmLogCipher.KeyBytes))
         {
-            throw Damaged(path, "the list of keys is invalid");
+            throw Damaged(path, "the key list is invalid");
         }
 
         var keys = new DataKey[count];
@@ -120,9 +120,9 @@ internal static class KeyFile
     private static SwarmException Damaged(string path, string what) =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"the key file of this manager, {path}, is damaged: {what}. Restore it from a backup of the state directory. "
-                + "Without this file, the log cannot be read. If a majority of the other managers is running, you can also remove this manager "
-                + "from the cluster, delete its state directory and join again. No data is lost then"
+            $"this manager's key file {path} is corrupt: {what}. The log cannot be read without it. "
+                + "Restore it from a backup of the state directory. Alternatively, if a majority of the other managers are running, you "
+                + "can remove this manager from the cluster, delete its state directory and rejoin without losing data"
         )
         {
             Reason = DamagedReason,

@@ -170,8 +170,8 @@ public sealed class ManagerKeys : IDisposable
                     ? ring.WithNewKey(DataKey.Create(_random, ring.Keys))
                     : throw new SwarmException(
                         SwarmErrorCode.ResourceExhausted,
-                        $"{ring.Keys.Count} data keys are in use, which is the maximum. "
-                            + "Wait until a new snapshot replaces the log entries that use the old keys"
+                        $"the limit of {ring.Keys.Count} data keys has been reached. "
+                            + "Wait for a new snapshot to replace the log entries that use the old keys"
                     )
             );
         }
@@ -259,7 +259,7 @@ public sealed class ManagerKeys : IDisposable
     {
         if (_readOnly)
         {
-            throw new InvalidOperationException("These keys are read-only, because they were opened with Inspect.");
+            throw new InvalidOperationException("These keys are read-only because they were opened with Inspect.");
         }
 
         Replace(_files, Path, KeyFile.Write(ring, _random));

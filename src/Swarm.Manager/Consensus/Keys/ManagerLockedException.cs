@@ -13,8 +13,9 @@ public sealed class ManagerLockedException : Exception
     public ManagerLockedException(string file, bool isKeyWrong)
         : base(
             isKeyWrong
-                ? $"this manager is locked, and the given unlock key cannot decrypt {file}. Use the unlock key that was valid when this "
-                    + "manager last ran. If the key was changed since then, use the previous key. If no key works, the file was changed: "
+                ? $"this manager is locked, and the unlock key provided cannot decrypt {file}. "
+                    + "Use the unlock key that was valid when this manager last ran. "
+                    + "If the key has been rotated since then, use the previous key. If no key works, the file has been modified: "
                     + "restore it from a backup"
                 : $"this manager is locked: {file} is encrypted. Start it with the unlock key "
                     + "(--unlock-key SWMKEY-1-… or --unlock-key-file FILE, in C#: SwarmNodeOptions.Storage.UnlockKey). "

@@ -54,14 +54,14 @@ internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) 
         byte[]? payload = EncryptedKeyPem.Read(stored);
         if (payload is not { Length: > HeaderBytes } || payload[0] != FormatVersion)
         {
-            throw Unreadable("it is damaged, or has a newer format");
+            throw Unreadable("it is corrupt or uses a newer format");
         }
 
         uint id = BinaryPrimitives.ReadUInt32LittleEndian(payload.AsSpan(1));
         DataKey key = now.Keys.FirstOrDefault(k => k.Id == id)
-            ?? throw Unreadable($"its data key {id} is not in the key file of this manager");
+            ?? throw Unreadable($"its data key {id} is not in this manager's key file");
         byte[] text = KeyEncryption.Decrypt(key.Derive(Purpose), payload.AsSpan(HeaderBytes), payload.AsSpan(0, HeaderBytes))
-            ?? throw Unreadable("it was changed since it was written");
+            ?? throw Unreadable("it has been modified since it was written");
         Volatile.Write(ref _usedKey, id);
         isCurrent = now.IsLocked && id == now.Current.Id;
         return ByteString.CopyFrom(text);
@@ -70,7 +70,6 @@ internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) 
     private static SwarmException Unreadable(string why) =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"an encrypted private key cannot be decrypted: {why}. "
-                + "Restore the complete state directory from one backup, or delete it and join again"
+            $"failed to decrypt a private key: {why}. Restore the entire state directory from a single backup, or delete it and rejoin"
         );
 }

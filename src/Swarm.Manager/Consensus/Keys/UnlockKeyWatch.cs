@@ -54,7 +54,7 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
     {
         if (_running is not null)
         {
-            throw new InvalidOperationException("The watch was already started.");
+            throw new InvalidOperationException("The watch has already been started.");
         }
 
         _running = _mailbox.RunAsync(FollowAsync);
@@ -141,7 +141,7 @@ internal static partial class KeysLog
     [LoggerMessage(
         EventId = 208,
         Level = LogLevel.Error,
-        Message = "The unlock key of the cluster could not be written to {File}: {Reason}. The next attempt is in ten seconds"
+        Message = "Failed to write the cluster unlock key to {File}: {Reason}. Retrying in 10 seconds"
     )]
     public static partial void UnlockKeyNotApplied(ILogger logger, string file, string reason, Exception cause);
 }

@@ -31,7 +31,7 @@ internal sealed class ManagerMembership : IManagerMembership
     private const ulong MaxMissingEntries = 1000;
 
     private const string NoQuorum =
-        "after this change, too few managers would be reachable for a majority. First restart the managers that are not reachable";
+        "this change would leave too few reachable managers for a quorum. Restart the unreachable managers first";
 
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
     private readonly StoreWriter _writer;
@@ -113,7 +113,8 @@ internal sealed class ManagerMembership : IManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"node {nodeId} must not become a manager: it was demoted or removed. To promote it, run 'swarmctl node promote {nodeId}' first"
+                $"node {nodeId} cannot become a manager: it was demoted or removed. "
+                    + $"To promote it, run 'swarmctl node promote {nodeId}' first"
             );
         }
 
@@ -144,7 +145,8 @@ internal sealed class ManagerMembership : IManagerMembership
             // A SwarmKit leader would never promote the pending learner to voter.
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"node {joining} is still becoming a manager. Try again when it runs, or first run 'swarmctl node demote {joining}'"
+                $"node {joining} is still joining as a manager. Try again once it has joined, or run 'swarmctl node demote {joining}' "
+                    + "first"
             );
         }
 
@@ -310,7 +312,7 @@ internal sealed class ManagerMembership : IManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.OutcomeUnknown,
-                $"the membership change was not completed within {GoDuration.Format(ChangeTimeout)}. It may still complete later"
+                $"the membership change did not complete within {GoDuration.Format(ChangeTimeout)}. It may still complete later"
             );
         }
     }
@@ -338,7 +340,7 @@ internal sealed class ManagerMembership : IManagerMembership
 
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"until a moment ago, {address} was the address of manager {former.NodeId}. Wait until that node is DOWN"
+                $"{address} belonged to manager {former.NodeId} until a moment ago. Wait until that node is DOWN"
             );
         }
 
@@ -393,7 +395,7 @@ internal sealed class ManagerMembership : IManagerMembership
             {
                 throw new SwarmException(
                     SwarmErrorCode.Unavailable,
-                    $"the Raft node of this manager has stopped ({e.Message}). Try another manager",
+                    $"this manager's Raft node has stopped ({e.Message}). Try another manager",
                     e
                 );
             }

@@ -38,8 +38,8 @@ public sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the manager at {address} responds, but its Raft service is not ready ({answer.Status}). "
-                        + "Check the log of that manager"
+                    $"the manager at {address} is responding, but its Raft service is not ready ({answer.Status}). "
+                        + "Check that manager's log"
                 );
             }
 

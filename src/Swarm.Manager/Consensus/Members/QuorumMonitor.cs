@@ -99,7 +99,8 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         if (repairing.Count > 0)
         {
             advice =
-                $"The log of {string.Join(", ", repairing.Select(GetName))} was damaged, and only a quorum of the other managers can repair it. ";
+                $"The log of {string.Join(", ", repairing.Select(GetName))} is corrupt, and only a quorum of the other managers can "
+                    + "repair it. ";
         }
 
         // A fully isolated manager cannot tell whether the fault is local or remote.
@@ -107,12 +108,12 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         if (managers > 2 && unreachable.Count == managers - 1)
         {
             advice +=
-                $"This manager reaches no other manager: {missing}. If they are running, they may have a leader: restore the network of this machine. "
-                + "Otherwise, start them. ";
+                $"This manager cannot reach any other manager: {missing}. If they are running, they may have a leader: "
+                    + "restore this machine's network connectivity. Otherwise, start them. ";
         }
         else if (unreachable.Count > 0)
         {
-            advice += $"Start these managers, or restore their network: {missing}. ";
+            advice += $"Start these managers or restore their network connectivity: {missing}. ";
         }
 
         return advice + LeaderForwarding.HowToRecover;

@@ -18,15 +18,15 @@ internal sealed class RecoveryService(ManagerContext manager, ManagerGroup group
     {
         if (group.HasLeader)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has a leader, so it needs no recovery");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has a leader and does not need recovery");
         }
 
         if (!manager.Writer.Committed.All<Cluster>().Any())
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "this manager has not received the state of the cluster yet, so it cannot recover it. Use another manager. "
-                    + "If none is left, the state is lost: start all hosts again with empty directories"
+                "this manager has not received the cluster state yet, so it cannot recover the cluster. Use another manager. "
+                    + "If none is left, the state is lost: restart all hosts with empty state directories"
             );
         }
 
@@ -34,7 +34,7 @@ internal sealed class RecoveryService(ManagerContext manager, ManagerGroup group
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "this manager has not found that the quorum is lost: the managers may be electing a leader. Try again in half a minute"
+                "this manager has not detected a loss of quorum: the managers may be electing a leader. Try again in 30 seconds"
             );
         }
 

@@ -37,12 +37,12 @@ public static class HandoverRules
     {
         if (nodes.FirstOrDefault(node => node.Id == nodeId) is not { Status.State: NodeState.Ready } own)
         {
-            return "the managers do not know yet that this node runs";
+            return "the managers do not know yet that this node is running";
         }
 
         if (own.ManagerStatus?.Reachability == Reachability.Unreachable)
         {
-            return "the leader does not reach this manager yet";
+            return "the leader cannot reach this manager yet";
         }
 
         foreach (Node node in nodes)
@@ -55,12 +55,12 @@ public static class HandoverRules
 
         if (ManagerCandidates.IsCandidate(own) && nodes.Any(node => IsAbsentManagerOfSameMachine(node, own)))
         {
-            return "this node replaces a manager whose state directory is lost, and cannot vote yet";
+            return "this node is replacing a manager that lost its state directory, and cannot vote yet";
         }
 
         int managers = nodes.Count(ManagerCandidates.IsManager);
         int target = GetTarget(wanted, managers + nodes.Count(ManagerCandidates.IsCandidate));
-        return managers < target ? $"the cluster has only {managers} of {target} managers yet" : "";
+        return managers < target ? $"the cluster has only {managers} of {target} managers so far" : "";
     }
 
     /// <summary>Gets the target manager count for the available nodes, rounded down to an odd number.</summary>
@@ -78,15 +78,15 @@ public static class HandoverRules
     {
         if (!ManagerCandidates.IsManager(node))
         {
-            return node.Role == NodeRole.Manager ? "is still becoming a worker" : null;
+            return node.Role == NodeRole.Manager ? "is still being demoted to a worker" : null;
         }
 
         if (node.ManagerStatus is null or { Reachability: Reachability.Unknown })
         {
-            return "is becoming a manager, and cannot vote yet";
+            return "is being promoted to a manager and cannot vote yet";
         }
 
-        return node.IsEphemeral() && !IsPresent(node) ? "stops or is lost, and is still a manager" : null;
+        return node.IsEphemeral() && !IsPresent(node) ? "is stopping or lost but is still a manager" : null;
     }
 
     private static bool IsAbsentManagerOfSameMachine(Node node, Node own) =>

@@ -276,8 +276,8 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
         if (Array.Find(lost, IsJoining) is { } failed)
         {
-            const string Advice = "its promotion did not complete. Check its log, and that the managers can reach it";
-            return new(ManagerChangeKind.CancelPromotion, failed, failed.HasAnnouncedStop() ? "its host stops" : Advice);
+            const string Advice = "its promotion did not complete. Check its log and make sure that the managers can reach it";
+            return new(ManagerChangeKind.CancelPromotion, failed, failed.HasAnnouncedStop() ? "its host is stopping" : Advice);
         }
 
         if (DemoteStopping(stopping.Where(n => n.IsEphemeral() && now - _stoppingSince[n.Id] >= SuccessorWait)) is { } overdue)
@@ -312,13 +312,13 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         )
         {
             string time = GoDuration.Format(GetMaxTimeAway(first, isUrgent));
-            return new(ManagerChangeKind.Demote, first, $"it was not reachable for {time} or more");
+            return new(ManagerChangeKind.Demote, first, $"it has been unreachable for at least {time}");
         }
 
         // Promote the successor first so that the cluster can tolerate a manager failure throughout the handover.
         if (stopping.Length > 0 && available > 0 && managers.Length <= wanted)
         {
-            return Promote(candidates, sites, missing: 1, $"it replaces {stopping[0].Description?.Hostname}, whose host stops");
+            return Promote(candidates, sites, missing: 1, $"it replaces {stopping[0].Description?.Hostname}, whose host is stopping");
         }
 
         // Give all nodes time to learn the successor's address, or they might know only managers that have left.
@@ -383,7 +383,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     // Demote the leader last, so that stopping all managers is not delayed by extra elections.
     private ManagerChange? DemoteStopping(IEnumerable<Node> stopping) =>
         stopping.OrderBy(n => n.Id == ownNodeId).FirstOrDefault(n => HasQuorum([.. _members.Where(m => m.NodeId != n.Id)])) is { } node
-            ? new(ManagerChangeKind.HandOver, node, "its host stops")
+            ? new(ManagerChangeKind.HandOver, node, "its host is stopping")
             : null;
 
     // If reaching the target requires a node whose promotion failed before, try it first so that another failure leaves an odd count.
@@ -426,7 +426,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     {
         ManagerMember? needed = Array.Find(leaving, member => IsHealthy(member) && !HasQuorum([.. _members.Except([member])]));
         return needed is not null && candidates.View.Get<Node>(needed.NodeId) is { } node
-            ? new(ManagerChangeKind.CancelDemotion, node, "its demotion cannot complete, because another manager is lost")
+            ? new(ManagerChangeKind.CancelDemotion, node, "its demotion cannot complete because another manager has been lost")
             : null;
     }
 
@@ -436,14 +436,14 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         if (managers.Length > target)
         {
             Node worst = managers.MaxBy(m => (m.Overlap(managers), m.Node.Id != _choiceOfOperator, m.Node.Id != ownNodeId))!.Node;
-            return new(ManagerChangeKind.Demote, worst, $"the cluster has {managers.Length} managers, and keeps {target}");
+            return new(ManagerChangeKind.Demote, worst, $"the cluster has {managers.Length} managers but needs only {target}");
         }
 
         Node better = candidates.Read(onlyBetter: true).MinBy(c => Rank(c, managers))!.Node;
         return new(ManagerChangeKind.Promote, better, "it replaces a manager that shares a machine or a zone with another manager");
     }
 
-    private static string DescribeSuccessor(Node next) => $"its machine has joined again as node {next.Id}";
+    private static string DescribeSuccessor(Node next) => $"its machine has rejoined as node {next.Id}";
 
     private static (int Overlap, bool HasProblem) Rank(ManagerSite candidate, ManagerSite[] managers) =>
         (candidate.Overlap(managers), candidate.Node.Description.GetProblem().Length > 0);

@@ -169,7 +169,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
     }
 
     private RaftNode Member() =>
-        node() ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node is not a member of a raft group now");
+        node() ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node is not currently a member of a raft group");
 
     private void CheckSender(in RaftMessage message, ServerCallContext context)
     {

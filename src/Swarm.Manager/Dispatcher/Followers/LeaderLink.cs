@@ -124,7 +124,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
         {
             _mustProbe = true;
-            throw new SwarmException(SwarmErrorCode.OutcomeUnknown, "the leader did not confirm the report. Report again in a moment", e);
+            throw new SwarmException(SwarmErrorCode.OutcomeUnknown, "the leader did not acknowledge the report. Try again in a moment", e);
         }
     }
 

@@ -94,7 +94,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
                 {
                     return new Shortage(
                         key,
-                        $"network {entry.Name} has no free address. Remove tasks from this network, or use a network with more addresses",
+                        $"network {entry.Name} has no free addresses. Remove tasks from this network or use a network with a larger subnet",
                         entry.Id
                     );
                 }
@@ -130,12 +130,12 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
 
         if (subnet.Numbers.IsBlocked(number))
         {
-            return new Shortage(key, $"address {address} of network {entry.Name} is reserved. Request another address");
+            return new Shortage(key, $"address {address} in network {entry.Name} is reserved. Request another address");
         }
 
         if (subnet.Numbers.FindOwner(number) is { } other && other != owner)
         {
-            return new Shortage(key, $"address {address} of network {entry.Name} belongs to {other}. Request another address");
+            return new Shortage(key, $"address {address} in network {entry.Name} is in use by {other}. Request another address");
         }
 
         choices.Add(subnet.Numbers, number);

@@ -138,7 +138,7 @@ internal sealed class AllocatedNetwork(string id)
     {
         HasConflict = hasConflict;
         _warning = hasConflict
-            ? $"network {Name} has the same addresses or VXLAN number as another network. Create a new network, and move the services to it"
+            ? $"network {Name} has the same addresses or VXLAN ID as another network. Create a new network and move the services to it"
             : null;
     }
 

@@ -37,7 +37,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         IPAMOptions? requested = mustMove ? network.Spec?.Ipam : network.Ipam ?? network.Spec?.Ipam;
         if (requested?.Driver?.Name is { Length: > 0 } driver and not SwarmDefaults.IpamDriver)
         {
-            return Wait(network, entry, $"address driver {driver} is not supported. Create the network without an address driver");
+            return Wait(network, entry, $"IPAM driver {driver} is not supported. Create the network without an IPAM driver");
         }
 
         var options = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -65,11 +65,11 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         string? warning = null;
         if (mustMove)
         {
-            warning = $"network {entry.Name} gets other addresses, because another network had the same addresses or number";
+            warning = $"network {entry.Name} is being assigned new addresses because another network had the same addresses or VXLAN ID";
         }
         else if (networks.Subnets.IsNearlyFull)
         {
-            warning = $"networks use 80 % of the address pools {networks.Subnets.Text}. Remove unused networks";
+            warning = $"networks are using 80% of the address pools {networks.Subnets.Text}. Remove unused networks";
         }
 
         return step with
@@ -132,13 +132,12 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
                 || number is 0 or > NetworkObjects.MaxVxlanId
             )
             {
-                return $"{text} is not a VXLAN number. "
-                    + $"Set {NetworkObjects.VxlanIdsOption} to numbers from 1 to {NetworkObjects.MaxVxlanId}";
+                return $"{text} is not a valid VXLAN ID. Set {NetworkObjects.VxlanIdsOption} to numbers from 1 to {NetworkObjects.MaxVxlanId}";
             }
 
             if (networks.VxlanIds.FindOwner(number) is { } other && other.Id != networkId)
             {
-                return $"VXLAN number {number} belongs to {other}. Change or remove the option {NetworkObjects.VxlanIdsOption}";
+                return $"VXLAN ID {number} is in use by {other}. Change or remove the option {NetworkObjects.VxlanIdsOption}";
             }
 
             choices.Add(networks.VxlanIds, number);
@@ -149,7 +148,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         {
             if (choices.Next(networks.VxlanIds) is not { } next)
             {
-                return "all VXLAN numbers are in use. Remove unused networks";
+                return "all VXLAN IDs are in use. Remove unused networks";
             }
 
             chosen.Add((uint)next);
@@ -206,7 +205,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         AddressRange? requested = AddressRange.TryParse(config.Subnet);
         if (requested is null && config.Subnet.Length > 0)
         {
-            return $"{config.Subnet} is not an address range. Use the form 10.0.9.0/24";
+            return $"{config.Subnet} is not a valid subnet. Use CIDR notation, such as 10.0.9.0/24";
         }
 
         // A range with an all-zero address, such as 0.0.0.0/26, specifies only a size.
@@ -214,7 +213,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         {
             range = given;
             return networks.Subnets.Overlaps(given)
-                ? $"range {given} overlaps with {FindOverlap(entry, given, head)}. Use another range, or let the cluster choose one"
+                ? $"subnet {given} overlaps with {FindOverlap(entry, given, head)}. Use another subnet, or let the cluster choose one"
                 : null;
         }
 
@@ -222,7 +221,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         {
             if (FindUniqueLocal(head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Id ?? "", vxlanId) is not { } free)
             {
-                return "no free IPv6 range was found in fd00::/8. Create the network with its own IPv6 range";
+                return "no free IPv6 subnet was found in fd00::/8. Specify an IPv6 subnet when you create the network";
             }
 
             range = free;
@@ -232,8 +231,8 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         int length = requested is { PrefixLength: > 0 } sized ? sized.PrefixLength : networks.Subnets.Length;
         if (networks.Subnets.Next(length) is not { } next)
         {
-            return $"the address pools ({networks.Subnets.Text}) have no free range of the size /{length}. "
-                + "Remove unused networks, or create the network with its own range";
+            return $"the address pools ({networks.Subnets.Text}) have no free /{length} subnet. "
+                + "Remove unused networks or specify a subnet for this network";
         }
 
         range = next;
@@ -269,5 +268,5 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
                 Subnet.Create(n).Any(s => s.Range.Contains(range.IsIPv6, range.First) || range.Contains(s.Range.IsIPv6, s.Range.First))
             )
             .Select(static n => $"network {n.Spec?.Annotations?.Name}")
-            .FirstOrDefault("a range that is still in use");
+            .FirstOrDefault("a subnet that is still in use");
 }

@@ -56,7 +56,7 @@ internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner a
             var chosen = new List<string>();
             if (addresses.Choose(entry, owner, [], 0, NetworkIndex.NodesKey(entry.Id), chosen) is { } problem)
             {
-                shortage = problem with { Message = $"node {id} cannot connect its tasks with services: {problem.Message}" };
+                shortage = problem with { Message = $"node {id} cannot connect its tasks to services: {problem.Message}" };
                 continue;
             }
 

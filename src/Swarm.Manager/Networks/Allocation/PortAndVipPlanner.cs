@@ -105,7 +105,7 @@ internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresse
                     return new Shortage(
                         protocol,
                         $"all {protocol} ports from {UsedPorts.FirstAutomatic} to {UsedPorts.LastAutomatic} are in use. "
-                            + "Publish another port, or remove published ports of other services"
+                            + "Publish another port, or unpublish ports from other services"
                     );
                 }
 
@@ -121,7 +121,7 @@ internal sealed class PortAndVipPlanner(UsedPorts ports, AddressPlanner addresse
         && port.PublishedPort <= ushort.MaxValue
         && ports.Get(port.Protocol).FindOwner(port.PublishedPort) is { } other
         && other != owner
-            ? new Shortage(UsedPorts.PortKey(port), $"port {UsedPorts.PortKey(port)} is published by {other}. Publish another port")
+            ? new Shortage(UsedPorts.PortKey(port), $"port {UsedPorts.PortKey(port)} is already published by {other}. Publish another port")
             : null;
 
     private Shortage? PlanAddresses(Service service, IStoreReader head, List<VirtualIP> planned)

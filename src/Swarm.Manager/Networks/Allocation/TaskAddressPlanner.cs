@@ -185,12 +185,12 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
             {
                 attachments[i] = attachments[i].WithAddresses(chosen);
                 isChanged = true;
-                warning += "The task gets a new address";
+                warning += "The task will get a new address";
             }
             else
             {
                 string? service = head.Get<Service>(task.ServiceId)?.Spec?.Annotations?.Name;
-                warning += $"Replace the tasks of service {service}: update the service with --force";
+                warning += $"Update service {service} with --force to replace its tasks";
             }
         }
 

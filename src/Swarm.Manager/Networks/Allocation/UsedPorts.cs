@@ -65,8 +65,8 @@ internal sealed class UsedPorts(WaitingList waiting)
         {
             if (pool.Used * 5u >= pool.Total * 4u && _nearlyFull.Add(protocol))
             {
-                return $"services publish {pool.Used} of the {pool.Total} automatic {AnyKey(protocol)} ports. "
-                    + $"Publish ports outside of {FirstAutomatic} to {LastAutomatic}, or remove published ports";
+                return $"services are publishing {pool.Used} of the {pool.Total} automatically assigned {AnyKey(protocol)} ports. "
+                    + $"Publish ports outside the range {FirstAutomatic} to {LastAutomatic}, or remove published ports";
             }
 
             if (pool.Used * 10u < pool.Total * 7u)

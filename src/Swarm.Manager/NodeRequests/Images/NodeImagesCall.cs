@@ -67,7 +67,7 @@ internal sealed class NodeImagesCall(string nodeId)
             Fail(
                 new SwarmException(
                     SwarmErrorCode.DeadlineExceeded,
-                    $"the node accepted no data for {timeout.TotalSeconds:0.###} s. Repeat the request for this node"
+                    $"the node accepted no data for {timeout.TotalSeconds:0.###} s. Retry the request for this node"
                 )
             );
         }
@@ -104,8 +104,8 @@ internal sealed class NodeImagesCall(string nodeId)
             registration.Unregister();
         }
 
-        Fail(new SwarmException(SwarmErrorCode.Unavailable, "the connection to the node was lost. Repeat the request for this node"));
-        throw new SwarmException(SwarmErrorCode.Aborted, "the client has ended its request");
+        Fail(new SwarmException(SwarmErrorCode.Unavailable, "the connection to the node was lost. Retry the request for this node"));
+        throw new SwarmException(SwarmErrorCode.Aborted, "the client closed its request");
     }
 
     /// <summary>Fails the request, unless it has already completed.</summary>

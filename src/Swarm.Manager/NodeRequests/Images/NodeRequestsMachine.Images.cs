@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// <content>Selects nodes for image operations (load, list and remove) and dispatches the requests.</content>
 internal sealed partial class NodeRequestsMachine
 {
-    private const string ImagesStoppedText = "the managers have a new leader, so the request was not completed. Repeat it";
+    private const string ImagesStoppedText = "the request did not complete because the leader changed. Try again";
 
     /// <summary>Resolves the nodes targeted by an image request.</summary>
     /// <param name="selection">The node IDs, or null or empty for all nodes that run containers.</param>
@@ -42,7 +42,7 @@ internal sealed partial class NodeRequestsMachine
         // The client prefixes each error with the node name.
         if (!RunsContainers(node))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the node has no images, because it does not run containers");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the node has no images because it does not run containers");
         }
 
         // A node that just started is not READY yet, and may still be DOWN from a clean shutdown.
@@ -52,16 +52,16 @@ internal sealed partial class NodeRequestsMachine
     }
 
     private static SwarmException NotConnected() =>
-        new(SwarmErrorCode.Unavailable, "the node is not connected. Repeat the request for this node when it is READY again");
+        new(SwarmErrorCode.Unavailable, "the node is not connected. Retry the request for this node once it is READY again");
 
     private static SwarmException CreateImagesError(bool isUnsupported) =>
         isUnsupported
             ? new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the node does not support this. It is a Docker Engine in swarm mode, or runs an older version of this software. On this node "
-                    + "itself, use 'docker load', 'docker images' and 'docker rmi'"
+                "the node does not support this operation because it runs Docker Engine in swarm mode or an older version of this "
+                    + "software. Use 'docker load', 'docker images' and 'docker rmi' on the node itself"
             )
-            : new SwarmException(SwarmErrorCode.Unavailable, "the node does not respond. Try again later");
+            : new SwarmException(SwarmErrorCode.Unavailable, "the node is not responding. Try again later");
 
     // With no runtimes listed, assume containers: the node is either a Docker Engine or has not sent its description yet.
     private static bool RunsContainers(Node node)

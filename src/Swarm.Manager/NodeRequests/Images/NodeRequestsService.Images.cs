@@ -31,7 +31,7 @@ internal sealed partial class NodeRequestsService
                 || !_images.TryGetValue(requestStream.Current.ImagesId, out NodeImagesCall? call)
             )
             {
-                throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
+                throw new SwarmException(SwarmErrorCode.NotFound, "the client has already closed its request");
             }
 
             _runner.StepOrThrow(_ => _machine.ConnectCall(call.Id!, nodeId));
@@ -54,7 +54,7 @@ internal sealed partial class NodeRequestsService
                 throw new SwarmException(SwarmErrorCode.InvalidArgument, "the first request must select the nodes");
             }
 
-            LogImages(_logger, Describe(caller), "loads images on nodes");
+            LogImages(_logger, Describe(caller), "is loading images on nodes");
             await UseImagesAsync(
                 nodes,
                 new NodeImagesRequest { Load = true },
@@ -77,7 +77,7 @@ internal sealed partial class NodeRequestsService
             throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);
         }
 
-        LogImages(_logger, Describe(context.GetCaller()), $"pulls image {request.Name} on nodes");
+        LogImages(_logger, Describe(context.GetCaller()), $"is pulling image {request.Name} on nodes");
         CancellationToken client = context.CancellationToken;
         return _runner.Mailbox.RunAsync(() =>
             UseImagesAsync(request.Nodes, new NodeImagesRequest { Pull = request }, results, static _ => Task.CompletedTask, client)
@@ -88,17 +88,17 @@ internal sealed partial class NodeRequestsService
     {
         if (request.Name.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the name of an image is required");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "an image name is required");
         }
 
-        LogImages(_logger, Describe(context.GetCaller()), $"removes image {request.Name} from nodes");
+        LogImages(_logger, Describe(context.GetCaller()), $"is removing image {request.Name} from nodes");
         CancellationToken client = context.CancellationToken;
         return _runner.Mailbox.RunAsync(() =>
             UseImagesAsync(request.Nodes, new NodeImagesRequest { Remove = request }, results, static _ => Task.CompletedTask, client)
         );
     }
 
-    internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a user of this machine" : $"{caller.Role} {caller.NodeId}";
+    internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a local user" : $"{caller.Role} {caller.NodeId}";
 
     // A node's failure is returned as its result, so that the other nodes can continue.
     private async Task UseImagesAsync(
@@ -113,7 +113,7 @@ internal sealed partial class NodeRequestsService
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"{_imageRequests} clients already load, list or remove images, which is the maximum. Try again later"
+                $"the limit of {_imageRequests} concurrent image requests has been reached. Try again later"
             );
         }
 
@@ -188,7 +188,7 @@ internal sealed partial class NodeRequestsService
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"a message can contain at most {MaxImageDataBytes / 1024} KiB of an archive"
+                    $"a message can contain at most {MaxImageDataBytes / 1024} KiB of archive data"
                 );
             }
 

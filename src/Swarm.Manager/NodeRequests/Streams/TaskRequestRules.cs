@@ -70,7 +70,7 @@ internal static class TaskRequestRules
 
     private static void CheckProgram(ExecStart start)
     {
-        Require(start.Command is [{ Length: > 0 }, ..], "name a program to start in the task, for example 'sh'");
+        Require(start.Command is [{ Length: > 0 }, ..], "specify a program to start in the task, for example 'sh'");
         string[] texts = [.. start.Command, .. start.Env, start.Dir, start.User];
         Require(
             !texts.Any(static t => t.Contains('\0')),

@@ -174,8 +174,8 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the task's node {name} does not support this, because it runs Docker in swarm mode, SwarmKit or an older version. "
-                    + "Use 'docker exec' or 'docker cp' on that node"
+                $"the task's node {name} does not support this operation because it runs Docker in swarm mode, SwarmKit or an older "
+                    + "version. Use 'docker exec' or 'docker cp' on that node"
             );
         }
 
@@ -199,7 +199,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         EventId = 245,
         EventName = "ExecStarted",
         Level = LogLevel.Information,
-        Message = "{Caller} starts {Program} in task {TaskId}"
+        Message = "{Caller} is starting {Program} in task {TaskId}"
     )]
     private static partial void LogExec(ILogger logger, string caller, string program, string taskId);
 

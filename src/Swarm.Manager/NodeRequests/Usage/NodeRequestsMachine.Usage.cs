@@ -38,7 +38,7 @@ internal sealed partial class NodeRequestsMachine
                 stream,
                 new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"the maximum of {_usageReaders.Count} readers of measurements is reached. Close a reader, then try again"
+                    $"the limit of {_usageReaders.Count} resource usage readers has been reached. Close a reader and try again"
                 )
             );
             return;

@@ -32,7 +32,7 @@ internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceede
         {
             if (!isCurrent)
             {
-                error = "a later run has stopped it";
+                error = "stopped by a later run";
             }
             else if (tasks.Newest?.Status?.Err is { Length: > 0 } reported)
             {

@@ -112,7 +112,7 @@ internal sealed class BatchJobScheduler : IController
             ManagedKinds.Write(
                 tx,
                 ScheduleRecords.Kind,
-                "What became of the planned times of batch jobs. The managers write these resources.",
+                "The outcome of each scheduled batch job occurrence. Maintained by the managers.",
                 ScheduleRecords.GetName(batchJob.Id),
                 plan.Status
             );
@@ -125,7 +125,7 @@ internal sealed class BatchJobScheduler : IController
         {
             if (plan.Report(context) is { } problems)
             {
-                context.Log($"the schedule of the batch job {batchJob.Spec.Annotations.Name}: {problems}");
+                context.Log($"schedule of batch job {batchJob.Spec.Annotations.Name}: {problems}");
             }
         }
 

@@ -18,7 +18,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
         ClusterTask? after = head.Get<ClusterTask>(move.NewTaskId);
         if (after is not null && RestartSupervisor.EndedByItself(after))
         {
-            string error = after.Status.Err.Length > 0 ? after.Status.Err : $"it became {after.Status.State}";
+            string error = after.Status.Err.Length > 0 ? after.Status.Err : $"it entered state {after.Status.State}";
             return new MoveState(MoveResult.Failed, Reason: $"the new task {after.Id} failed: {error}");
         }
 
@@ -51,7 +51,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
             ? new MoveState(MoveResult.InProgress, limit)
             : new MoveState(
                 MoveResult.Failed,
-                Reason: $"the new task {after.Id} did not run within {startTimeout.TotalMinutes:0.#} minutes",
+                Reason: $"the new task {after.Id} did not start within {startTimeout.TotalMinutes:0.#} minutes",
                 MustCancel: true
             );
     }

@@ -132,7 +132,7 @@ internal static class RebalancePlans
 
         if (UpdateRules.IsActive(service) || UpdateRules.IsPaused(service))
         {
-            return "its update has not ended";
+            return "its update has not completed";
         }
 
         if (
@@ -140,7 +140,7 @@ internal static class RebalancePlans
             || LocalVolumes.GetFollowed(service.Spec!, service.Spec!.Task).Count > 0
         )
         {
-            return "its tasks stay with their data";
+            return "its tasks are pinned to their data";
         }
 
         return label != RebalanceLabels.Always && UsesFiles(service.Spec?.Task)

@@ -49,7 +49,7 @@ internal static class RebalanceRequests
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the request has {moves.Count} moves: use from 1 to {MaxMoves}, for example those of a plan"
+                $"the request contains {moves.Count} moves: specify between 1 and {MaxMoves}, such as the moves from a plan"
             );
         }
 
@@ -57,7 +57,7 @@ internal static class RebalanceRequests
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "tasks are already moving. Wait until all moves have ended, or stop them with 'swarmctl service rebalance --stop'"
+                "tasks are already being moved. Wait for the moves to complete, or stop them with 'swarmctl service rebalance --stop'"
             );
         }
 
@@ -118,7 +118,7 @@ internal static class RebalanceRequests
             return;
         }
 
-        ManagedKinds.EnsureExists(tx, Kind, "The last request to move tasks. The managers write these resources.");
+        ManagedKinds.EnsureExists(tx, Kind, "The most recent rebalance request. Maintained by the managers.");
 
         tx.Create(
             new Resource

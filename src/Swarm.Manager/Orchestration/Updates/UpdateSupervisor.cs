@@ -281,7 +281,7 @@ internal sealed class UpdateSupervisor(
 
             progress.Failed.TryAdd(
                 key,
-                new UpdateFailure($"task {starting.Id}, which did not run within {options.UpdateStartTimeout}", starting.Id)
+                new UpdateFailure($"task {starting.Id}, which did not start within {options.UpdateStartTimeout}", starting.Id)
             );
             return null;
         }

@@ -71,7 +71,7 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
                 }
                 catch (Exception e) when (e is IOException or SocketException)
                 {
-                    failures.Add(new IOException($"The DNS server at {address} of network {network.Name} does not run: {e.Message}", e));
+                    failures.Add(new IOException($"The DNS server at {address} for network {network.Name} is not running: {e.Message}", e));
                 }
             }
         }

@@ -37,7 +37,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         if (needed.RemoveWhere(p => p.Protocol == IpvsProtocol.Udp && p.Port == desired.TunnelPort) > 0)
         {
             unpublished.Add(
-                Fail(IpvsProtocol.Udp, desired.TunnelPort, "the traffic between tasks uses it. Publish another port", null, failures)
+                Fail(IpvsProtocol.Udp, desired.TunnelPort, "it is reserved for task-to-task traffic. Publish a different port", null, failures)
             );
         }
 
@@ -127,14 +127,14 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
                 SocketError.AddressAlreadyInUse when port is { Protocol: IpvsProtocol.Tcp, Port: 80 or 443 } => Fail(
                     port.Protocol,
                     port.Port,
-                    "another program uses it, for example swarmd --gateway. Stop that program, or publish another port",
+                    "it is in use by another process, such as swarmd --gateway. Stop that process or publish a different port",
                     e,
                     failures
                 ),
                 SocketError.AddressAlreadyInUse => Fail(
                     port.Protocol,
                     port.Port,
-                    "another program uses it. Stop that program, or publish another port",
+                    "it is in use by another process. Stop that process or publish a different port",
                     e,
                     failures
                 ),
@@ -153,7 +153,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     {
         failures.Add(
             new UnpublishedPortException(
-                $"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.",
+                $"Port {port}/{protocol.ToString().ToLowerInvariant()} is not published on this host: {reason}.",
                 cause
             )
         );

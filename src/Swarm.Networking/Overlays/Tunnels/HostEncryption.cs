@@ -36,7 +36,7 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
         {
             if (_rules.Apply(desired, readKernel))
             {
-                changes.Add($"host: set the rules for the tunnels of {desired.Networks.Count} networks");
+                changes.Add($"host: set tunnel rules for {desired.Networks.Count} networks");
             }
 
             Encrypt(desired, changes);
@@ -84,7 +84,7 @@ internal sealed class HostEncryption(NetworkNamespace host, bool hasNftables, Ip
         _isCleared = networks.Length == 0;
         if (steps > 0)
         {
-            changes.Add($"host: {steps} changes of IPsec associations and policies");
+            changes.Add($"host: {steps} changes to IPsec associations and policies");
         }
     }
 

@@ -95,7 +95,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         catch (FirewallException e)
         {
             throw new FirewallException(
-                $"The rules that drop packets of strangers cannot be set, and encrypted networks need them: {e.Message}",
+                $"Failed to set the rules that drop packets from unknown hosts, which encrypted networks require: {e.Message}",
                 e
             )
             {
@@ -155,7 +155,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
             host,
             filter.Prefix,
             iptables
-                ?? throw new FirewallException("install nftables or iptables, on Debian with \"apt-get install nftables\"")
+                ?? throw new FirewallException("install nftables or iptables (on Debian: \"apt-get install nftables\")")
                 {
                     IsToolMissing = true,
                 },

@@ -38,6 +38,6 @@ internal sealed class AbsentPeers(TimeSpan maxDnsAge)
     /// <summary>Rejects a reply whose agreed list includes a departed peer, so that this node does not adopt that list again.</summary>
     public PeerReply Check(PeerReply reply) =>
         reply.State is { IsAgreed: true } state && HasGone(state.Peers)
-            ? new PeerReply(reply.Address, null, "it still waits for a host that DNS no longer lists")
+            ? new PeerReply(reply.Address, null, "it is still waiting for a host that DNS no longer lists")
             : reply;
 }

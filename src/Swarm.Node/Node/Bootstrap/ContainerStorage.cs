@@ -11,8 +11,8 @@ internal static class ContainerStorage
         + "or set SwarmNodeOptions.StateDirectory to a directory on a volume";
 
     public const string PeerRisk =
-        "this node is ephemeral: it leaves the cluster when it stops. If all hosts end at once, the stored objects are lost. "
-        + "Mount a volume there, or accept this with SwarmNodeOptions.Storage.IsEphemeral = true";
+        "this node is ephemeral: it leaves the cluster when it stops. If all hosts stop at once, the stored objects are lost. "
+            + "Mount a volume there, or accept the risk by setting SwarmNodeOptions.Storage.IsEphemeral = true";
 
     /// <summary>
     /// Checks whether the process is running in a Linux container and the directory is not on a volume. Returns false if this cannot be

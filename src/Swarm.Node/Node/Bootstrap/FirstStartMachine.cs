@@ -91,7 +91,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         PeerReply[] others = [.. replies.Where(r => Peers.Contains(r.Address)).Select(Check)];
         if (Peers.Count < MinPeers || !Peers.Contains(address))
         {
-            return new FirstStartStep.Wait($"no manager responds, and the peers for a new cluster are: {Show(Peers)}. {HowToChangePeers}");
+            return new FirstStartStep.Wait(
+                $"no manager is responding, and the peers for a new cluster are: {Show(Peers)}. {HowToChangePeers}");
         }
 
         // A host that appeared in DNS later may belong to a cluster that the agreed peers don't know about.
@@ -101,7 +102,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             // The creator stops responding before it starts its manager.
             return _creatorId.Length > 0 && missing is [{ IsMistake: false } creator] && creator.Address == _agreed[0]
                 ? new FirstStartStep.Wait(
-                    $"{creator.Address} creates the cluster, and does not respond yet. If this continues, check that it runs"
+                    $"{creator.Address} is creating the cluster and has not responded yet. If this persists, check that it is running"
                 )
                 : WaitFor(missing);
         }
@@ -110,8 +111,9 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         if (FoundingHosts.Except(present, StringComparer.OrdinalIgnoreCase).ToArray() is { Length: > 0 } absent)
         {
             return new FirstStartStep.Wait(
-                $"no manager responds, and a new cluster needs the hosts {Show(absent)} (SwarmNodeOptions.Cluster.FoundingHosts). "
-                    + $"Start them, because they may have a cluster. These hosts respond: {Show(present.Order(StringComparer.Ordinal))}"
+                $"no manager is responding, and a new cluster needs the hosts {Show(absent)} (SwarmNodeOptions.Cluster.FoundingHosts). "
+                    + "Start them, because they may hold an existing cluster. Responding hosts: "
+                    + $"{Show(present.Order(StringComparer.Ordinal))}"
             );
         }
 
@@ -124,12 +126,12 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         if (_agreed[0] != address)
         {
             _creatorId = others[0].State!.Id;
-            return new FirstStartStep.Wait($"all peers respond, and {_agreed[0]} creates the cluster");
+            return new FirstStartStep.Wait($"all peers have responded, and {_agreed[0]} is creating the cluster");
         }
 
         if (others.Any(r => r.State!.CreatorId != id))
         {
-            return new FirstStartStep.Wait("all peers respond, and this node creates the cluster when they have agreed");
+            return new FirstStartStep.Wait("all peers have responded, and this node will create the cluster once they agree");
         }
 
         // Replies within a round are not simultaneous. Seeing the same IDs in two consecutive rounds proves there was an instant when no
@@ -142,14 +144,15 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     {
         if (_agreed.Count == 0 && !_found.Contains(address))
         {
-            return $"no manager responds, and the DNS name {DnsName} does not list this host ({address}) yet. A cache of DNS can delay this. "
-                + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'";
+            return $"no manager is responding, and the DNS name {DnsName} does not list this host ({address}) yet. "
+                + "DNS caching can delay this. In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'";
         }
 
         if (_found.Count < MinPeers)
         {
-            return $"a new cluster needs {MinPeers} addresses of the DNS name {DnsName}, but it has {_found.Count}. Start more hosts. "
-                + "A StatefulSet of Kubernetes needs 'podManagementPolicy: Parallel' for this. SwarmNodeOptions.Cluster.MinPeers allows fewer addresses";
+            return $"a new cluster needs {MinPeers} addresses for the DNS name {DnsName}, but it has {_found.Count}. Start more hosts. "
+                + "A Kubernetes StatefulSet needs 'podManagementPolicy: Parallel' for this. "
+                + "To allow fewer addresses, set SwarmNodeOptions.Cluster.MinPeers";
         }
 
         return null;
@@ -158,7 +161,8 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
     private string HowToChangePeers =>
         _agreed.Count == 0 || _agreed.SequenceEqual(_found)
             ? "Check SwarmNodeOptions.Peers on all machines"
-            : "This node has agreed to this list. For a new cluster with other peers, stop all nodes and empty their state directories";
+            : "This node has already agreed to this list. "
+                + "To form a new cluster with different peers, stop all nodes and empty their state directories";
 
     private static string Show(IEnumerable<string> addresses) => string.Join(", ", addresses);
 
@@ -174,7 +178,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
         {
             return new FirstStartStep.Wait(
                 $"the peers belong to different clusters: {Show(managers.Select(static m => $"{m.Address} to {m.State!.ClusterId}"))}. "
-                    + "This node waits until one of them has stopped its work. That needs a leader in both",
+                    + "This node is waiting for one of the clusters to stop its work, which requires a leader in both",
                 IsMistake: true
             );
         }
@@ -214,7 +218,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return new(
                 reply.Address,
                 null,
-                $"the node {state.Address} responds at this address. Check the addresses of the machines",
+                $"node {state.Address} responded at this address. Check the machines' addresses",
                 IsMistake: true
             );
         }
@@ -224,7 +228,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return new(
                 reply.Address,
                 null,
-                $"it has got other addresses from DNS ({Show(state.Peers)}). A cache of DNS can cause this for some time"
+                $"it resolved different addresses from DNS ({Show(state.Peers)}). DNS caching can cause this temporarily"
             );
         }
 
@@ -233,7 +237,7 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
             return new(
                 reply.Address,
                 null,
-                $"it has other peers ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines",
+                $"it has a different peer list ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines",
                 IsMistake: true
             );
         }

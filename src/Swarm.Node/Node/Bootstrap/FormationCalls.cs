@@ -27,8 +27,8 @@ internal sealed class FormationCalls(
     private const byte Server = 2;
     private const int MaxProblemLength = 300;
     private const string OtherSecret =
-        "it has another secret, or another cluster name. Set the same SwarmNodeOptions.Secret and Cluster.Name on all machines. "
-        + "To change the secret, set Cluster.PreviousSecret to the old one";
+        "it has a different secret or cluster name. Set the same SwarmNodeOptions.Secret and Cluster.Name on all machines. "
+            + "To rotate the secret, set Cluster.PreviousSecret to the old one";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);
@@ -86,7 +86,7 @@ internal sealed class FormationCalls(
             : new PeerReply(
                 reply.Address,
                 null,
-                $"its clock differs from this clock by {difference.TotalMinutes:0} minutes. Correct the clocks",
+                $"its clock differs from the local clock by {difference.TotalMinutes:0} minutes. Synchronize the clocks",
                 IsMistake: true
             );
     }
@@ -153,7 +153,7 @@ internal sealed class FormationCalls(
         }
         catch (OperationCanceledException)
         {
-            return new PeerReply(peer, null, "no response in time");
+            return new PeerReply(peer, null, "the request timed out");
         }
     }
 
@@ -165,8 +165,8 @@ internal sealed class FormationCalls(
             error.Code switch
             {
                 SwarmErrorCode.PermissionDenied => OtherSecret,
-                SwarmErrorCode.Unimplemented => "it is becoming a manager, or it runs without SwarmNodeOptions.Peers",
-                SwarmErrorCode.DeadlineExceeded => "no response in time",
+                SwarmErrorCode.Unimplemented => "it is becoming a manager, or is running without SwarmNodeOptions.Peers",
+                SwarmErrorCode.DeadlineExceeded => "the request timed out",
                 _ => ForeignText.Clean(error.Message[..Math.Min(error.Message.Length, MaxProblemLength)]).TrimEnd('.'),
             },
             IsMistake: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated
@@ -210,7 +210,7 @@ internal sealed class FormationCalls(
 
             if (!IsOwnChallenge(request.Challenge, context))
             {
-                throw new SwarmException(SwarmErrorCode.Unavailable, "the challenge is too old, or belongs to another connection");
+                throw new SwarmException(SwarmErrorCode.Unavailable, "the challenge has expired or belongs to another connection");
             }
 
             PeerStateResponse state = getState().Clone();

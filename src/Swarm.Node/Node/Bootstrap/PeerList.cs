@@ -40,11 +40,11 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         }
         else if (entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice)
         {
-            problem = $"contains {twice.Key} twice. Remove one";
+            problem = $"contains {twice.Key} twice. Remove the duplicate";
         }
         else if (entries is [var only] && FindLiteral(only) is not null)
         {
-            problem = $"contains only {only}. List all machines. One machine alone needs neither Peers nor Secret";
+            problem = $"contains only {only}. List all machines. A single machine needs neither Peers nor Secret";
         }
         else
         {
@@ -94,8 +94,8 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"several entries of SwarmNodeOptions.Peers belong to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
-                    + "Give each program its own StateDirectory, and set Addresses.Listen to the IP address and the port of its entry."
+                $"multiple entries in SwarmNodeOptions.Peers refer to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
+                    + "Give each process its own StateDirectory, and set Addresses.Listen to the IP address and port of its entry."
             );
         }
 

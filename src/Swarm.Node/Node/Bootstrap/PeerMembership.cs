@@ -23,8 +23,8 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 {
     /// <summary>Recovery advice for when only workers remain. Workers don't accept connections, so they look like missing peers.</summary>
     public const string IfAllManagersAreLost =
-        "Check whether a manager still runs on any host. Only if none does, the stored objects are lost: "
-        + "then start all hosts again with empty directories";
+        "Check whether a manager is still running on any host. The stored objects are lost only if none is. "
+            + "In that case, restart all hosts with empty state directories";
 
     /// <summary>
     /// How long to go without a manager before showing <see cref="IfAllManagersAreLost"/>. Longer than a normal startup or handover.
@@ -131,7 +131,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
                 // Keep showing the previous attempt's error, which is more actionable.
                 if (!_showsJoinError)
                 {
-                    context.ReportWait("the cluster exists, and the node joins it");
+                    context.ReportWait("the cluster exists, and the node is joining it");
                 }
 
                 if (await TryJoinAsync(join.Managers, linked.Token) is { } joined)
@@ -142,7 +142,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
                 await Task.Delay(delay.Next(), context.Time, linked.Token);
             }
 
-            context.ReportWait("all peers have agreed, and this node creates the cluster");
+            context.ReportWait("all peers have agreed, and this node is creating the cluster");
             Founders = _state.Peers.Count;
             if (IsEphemeral)
             {
@@ -155,7 +155,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         {
             throw new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
-                $"the node waited {timeout.TotalSeconds:0} s for its cluster: {context.State.WaitReason}"
+                $"the node timed out after waiting {timeout.TotalSeconds:0} s for its cluster: {context.State.WaitReason}"
             );
         }
     }
@@ -254,7 +254,8 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             if (await list.FindOwnAsync(context.Addresses, context.Options.NodeName, cancellationToken) is { } own)
             {
                 Report(
-                    $"this node cannot vote, but it is the peer {own.Entry}, for which the others wait. Remove it from Peers",
+                    $"this node cannot vote, but it is listed as peer {own.Entry}, so the other peers are waiting for it. "
+                        + "Remove it from Peers",
                     isMistake: true
                 );
             }
@@ -262,7 +263,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             {
                 PeerReply? wrong = replies.FirstOrDefault(static reply => reply.IsMistake);
                 string reason = wrong is null ? "none of its peers is a manager yet" : $"{wrong.Address}: {wrong.Problem}";
-                Report($"this node cannot vote, and waits for a cluster: {reason}", isMistake: wrong is not null);
+                Report($"this node cannot vote and is waiting for a cluster: {reason}", isMistake: wrong is not null);
             }
 
             await Task.Delay(RoundDelay, context.Time, cancellationToken);
@@ -281,7 +282,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             IReadOnlyList<string> all = await list.GetAllAsync(cancellationToken);
             Report(
                 all.Count == 0
-                    ? $"the DNS name {list.DnsName} has no address yet. If this continues, check SwarmNodeOptions.Peers. "
+                    ? $"the DNS name {list.DnsName} has no addresses yet. If this persists, check SwarmNodeOptions.Peers. "
                         + "In Kubernetes, the service needs 'clusterIP: None' and 'publishNotReadyAddresses: true'"
                     : $"none of the peers {string.Join(", ", all)} is this machine, '{context.Options.NodeName}'. "
                         + "Add it to SwarmNodeOptions.Peers, or set Addresses.Advertise to its entry",
@@ -384,7 +385,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         {
             RemoteAddress = context.Addresses.Listen,
             RemoteAddressSetting = "port in SwarmNodeOptions.Peers and Addresses.Listen",
-            RemoteApiName = "temporary API for the peers",
+            RemoteApiName = "temporary peer API",
             RemoteServices = [_calls.Serve(credentials, () => _state)],
             Time = context.Time,
         };

@@ -236,7 +236,7 @@ internal sealed class CertificateRenewer(
             _failures = isOld || IsRenewalNeeded() ? _failures + 1 : 0;
             if (isOld)
             {
-                LogFailure("the new certificate is already old. Check the clocks of this machine and of the managers.");
+                LogFailure("the new certificate is already due for renewal. Check the clocks on this machine and on the managers.");
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)

@@ -57,7 +57,7 @@ internal sealed class DnsManagerDiscovery : IManagerDiscovery
         {
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"cannot resolve the DNS name of the managers, {Name}: {e.Message.TrimEnd('.')}",
+                $"cannot resolve the managers' DNS name {Name}: {e.Message.TrimEnd('.')}",
                 e
             );
         }

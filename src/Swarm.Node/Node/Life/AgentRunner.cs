@@ -65,8 +65,8 @@ internal sealed class AgentRunner(
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the node belongs to a cluster but knows no manager. "
-                    + "Set --join-addr and --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken)."
+                "the node belongs to a cluster but has no known managers. Set --join-addr and --join-token (in C#: "
+                    + "SwarmNodeOptions.Cluster.JoinAddress and JoinToken)."
             );
         }
 
@@ -177,9 +177,9 @@ internal sealed class AgentRunner(
         {
             string hint =
                 code == SwarmErrorCode.NotFound
-                    ? " (the node was removed, or the manager lost its state at a restart. "
-                        + "To return to the cluster, the node must join again with an empty state directory)"
-                    : " (the node tries again automatically)";
+                    ? " (the node was removed, or the manager lost its state in a restart. "
+                        + "To return to the cluster, the node must rejoin with an empty state directory)"
+                    : " (the node retries automatically)";
             HostingLog.SessionLost(context.Logger, code, reason, hint);
         }
 

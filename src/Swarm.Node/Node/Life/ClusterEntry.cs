@@ -222,9 +222,8 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{context.Options.StateDirectory} contains no log of a manager. "
-                    + "--force-new-cluster (in C#: SwarmNodeOptions.Recovery.ForceNewCluster) needs one. "
-                    + "Use the state directory of a remaining manager."
+                $"{context.Options.StateDirectory} contains no manager log, which --force-new-cluster (in C#: "
+                    + "SwarmNodeOptions.Recovery.ForceNewCluster) requires. Use the state directory of a surviving manager."
             );
         }
     }

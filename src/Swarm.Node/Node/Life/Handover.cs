@@ -94,7 +94,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException)
         {
-            HostingLog.NotRemoved(context.Logger, e is SwarmException ? e.Message : "no manager has responded in time");
+            HostingLog.NotRemoved(context.Logger, e is SwarmException ? e.Message : "no manager responded in time");
             return false;
         }
     }
@@ -130,7 +130,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
     {
         if (!context.IsEphemeral)
         {
-            return "The cluster has one manager less, until this host returns or the leader replaces it";
+            return "The cluster is one manager short until this host returns or the leader replaces it";
         }
 
         if (manager.Consensus is ManagerConsensus { Members.All.Count: 1 })
@@ -138,6 +138,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
             return "It has the last copy of the state. If its directory is deleted, all stored objects are lost";
         }
 
-        return $"If the other managers are a majority, they replace it. Otherwise the cluster has no leader. {LeaderForwarding.HowToRecover}";
+        return "If the other managers have a quorum, they will replace it. Otherwise, the cluster has no leader. "
+            + $"{LeaderForwarding.HowToRecover}";
     }
 }

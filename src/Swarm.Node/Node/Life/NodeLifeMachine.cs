@@ -157,7 +157,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
                 OnCopyFound();
                 break;
             case NodeLifeInput.AddressChanged when IsRunning:
-                _outputs.Add(new NodeLifeOutput.Interrupted("this machine has another address. The node starts its parts again"));
+                _outputs.Add(new NodeLifeOutput.Interrupted("this machine's address has changed. The node will restart its components"));
                 _ending = End(null) with { EntersAgain = true };
                 break;
             case NodeLifeInput.Faulted faulted when _manager is not null && _ending is null:
@@ -180,7 +180,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
                 OnLeave(leave.Force);
                 break;
             case NodeLifeInput.Cancel { Call: UserCall.Leave } when IsLeaving && _ending is null:
-                EndCall(new OperationCanceledException("the node stays in its cluster"));
+                EndCall(new OperationCanceledException("the node remains in its cluster"));
                 break;
             case NodeLifeInput.DemotionFailed failed when IsLeaving && _ending is null && _leave == LeaveStep.WaitForDemotion:
                 EndCall(failed.Error);
@@ -190,7 +190,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
                 End(null);
                 break;
             case NodeLifeInput.Pause when _call != UserCall.Pause:
-                Reject(UserCall.Pause, "the node is not running, or it is leaving its cluster");
+                Reject(UserCall.Pause, "the node is not running or is leaving its cluster");
                 break;
             case NodeLifeInput.Stop when _stage is Stage.Closed or Stage.Stopped:
                 _stage = Stage.Stopped;
@@ -259,7 +259,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     {
         if (now >= JoinsAgainAt)
         {
-            JoinAgain("the node was removed from the cluster while it was off or not reachable");
+            JoinAgain("the node was removed from the cluster while it was offline or unreachable");
             return;
         }
 
@@ -331,7 +331,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
 
     private void CancelStart()
     {
-        var cancelled = new OperationCanceledException("the start of the node was cancelled");
+        var cancelled = new OperationCanceledException("node startup was canceled");
         Ending ending = End(cancelled);
         if (ending.EntersAgain)
         {
@@ -379,7 +379,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         }
         else if (_manager is not null && _ending is null && !IsLeaving)
         {
-            string advice = $"{NodeInstances.CopyMessage}. Stop this program, empty its state directory, and let it join as a new node";
+            string advice = $"{NodeInstances.CopyMessage}. Stop this process, empty its state directory, and join it as a new node";
             _outputs.Add(new NodeLifeOutput.Interrupted(advice));
             End(new SwarmException(SwarmErrorCode.FailedPrecondition, advice), endsTasks: true);
         }
@@ -389,7 +389,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
     {
         if (_manager is not null && _ending is null && !IsLeaving)
         {
-            _outputs.Add(new NodeLifeOutput.Interrupted($"{reason}. The node deletes its state, and joins its peers as a new node"));
+            _outputs.Add(new NodeLifeOutput.Interrupted($"{reason}. The node will delete its state and rejoin its peers as a new node"));
             _ending = End(null, endsTasks: true, deletesState: true) with { EntersAgain = true };
         }
     }
@@ -418,7 +418,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         }
         else
         {
-            Reject(UserCall.Leave, "the node is not running. Start it, then let it leave.");
+            Reject(UserCall.Leave, "the node is not running. Start it before leaving the cluster.");
         }
     }
 
@@ -465,7 +465,7 @@ internal sealed class NodeLifeMachine(TimeSpan startTimeout)
         ending switch
         {
             { Error: { } error } => error,
-            { IsFinal: true } => new OperationCanceledException("the node was stopped during its start"),
+            { IsFinal: true } => new OperationCanceledException("the node was stopped during startup"),
             { EntersAgain: true } => closeError,
             _ => null,
         };

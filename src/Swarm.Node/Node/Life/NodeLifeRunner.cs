@@ -192,7 +192,8 @@ internal sealed class NodeLifeRunner : IDisposable
     {
         HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
         string error =
-            $"unexpected error in the part '{e.MailboxName}' of this node: {e.Exception.Message.TrimEnd('.')}. The log has the details. Restart the application";
+            $"unexpected error in node component '{e.MailboxName}': {e.Exception.Message.TrimEnd('.')}. "
+                + "See the log for details, and restart the application";
         if (_context.Change(state => state.UnhandledError.Length > 0 ? state : state with { UnhandledError = error }))
         {
             _context.Mailbox.Post(() => Step(new NodeLifeInput.Faulted(e.Exception)));
@@ -274,7 +275,7 @@ internal sealed class NodeLifeRunner : IDisposable
             case NodeLifeOutput.CreateIdentity create:
                 if (create.Kind != EntryKind.Create)
                 {
-                    _context.ReportWait("waiting until the cluster accepts this node");
+                    _context.ReportWait("waiting for the cluster to accept this node");
                 }
 
                 _context.Mailbox.Observe(
@@ -395,7 +396,7 @@ internal sealed class NodeLifeRunner : IDisposable
 
     private Task StopAgentAsync(bool endTasks)
     {
-        string tasks = endTasks ? "now stops its tasks" : "leaves its tasks running where possible";
+        string tasks = endTasks ? "is leaving its tasks running where possible" : "is stopping its tasks";
         HostingLog.Stops(_context.Logger, _context.Current.NodeId, tasks);
         return _agent.StopAsync(endTasks, _machine.WillNotReturn);
     }
@@ -459,7 +460,7 @@ internal sealed class NodeLifeRunner : IDisposable
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"the manager part of this node is not running ({_context.State.ManagerProblem}). "
+                    $"this node's manager component is not running ({_context.State.ManagerProblem}). "
                         + $"First run 'swarmctl node demote {nodeId}' on another manager."
                 );
             }
@@ -633,7 +634,8 @@ internal sealed class NodeLifeRunner : IDisposable
         if (failed.RetryDelay is null && _context.Options.WantedManagers is not null)
         {
             SetManagerProblem(
-                $"{reason.TrimEnd('.')}. The node requests its demotion. The leader then selects another manager, or gives this one a new log"
+                $"{reason.TrimEnd('.')}. The node is requesting demotion. "
+                    + "The leader will then promote another node or give this one a new log"
             );
             HostingLog.LogUnusable(_context.Logger, nodeId, _context.State.ManagerProblem);
         }

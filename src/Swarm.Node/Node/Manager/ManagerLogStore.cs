@@ -37,9 +37,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"{State.Path} contains the log of a manager of cluster {left.Identity.Group}, but not its certificate. "
-                        + "The node does not overwrite it with a new cluster. "
-                        + "Restore the certificates, or use an empty state directory."
+                    $"{State.Path} contains a manager log for cluster {left.Identity.Group}, but not its certificate. "
+                        + "The node will not overwrite it with a new cluster. Restore the certificates, or use an empty state directory."
                 );
             }
         }
@@ -119,8 +118,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
             throw context.Membership.JoinAddresses.Contains(address.Advertised)
                 ? new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"{address.Advertised} is the address of the manager to join, not of this node. "
-                        + "Set the address of this node in --advertise-remote-api (in C#: SwarmNodeOptions.Addresses.Advertise)."
+                    $"{address.Advertised} is the address of the manager to join, not of this node. Set --advertise-remote-api (in C#: "
+                        + "SwarmNodeOptions.Addresses.Advertise) to this node's address."
                 )
                 : CreateLogLostError();
         }
@@ -203,8 +202,9 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
     private SwarmException CreateLogLostError() =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"the log or the keys of this manager of cluster {context.Current.Organization} are missing in {State.Path}. "
-                + $"If there are other managers, run 'swarmctl node demote {context.Current.NodeId}' on one of them, empty the directory and join again. "
-                + "With Peers, it is enough to empty the directory. Use an older copy of the directory only for the only manager."
+            $"this manager's log or keys for cluster {context.Current.Organization} are missing from {State.Path}. "
+                + $"If there are other managers, run 'swarmctl node demote {context.Current.NodeId}' on one of them, "
+                + "empty the directory and rejoin. If Peers is set, emptying the directory is enough. "
+                + "Restore an older copy of the directory only if this is the only manager."
         );
 }

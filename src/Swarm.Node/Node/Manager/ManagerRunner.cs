@@ -44,7 +44,8 @@ internal sealed class ManagerRunner(
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)";
 
     private const string Repairing =
-        "the log of this manager was damaged. It does not vote until it has received the log again. This needs a quorum of the other managers";
+        "this manager's log was corrupt. It will not vote until the log has been replicated to it again, "
+            + "which requires a quorum of the other managers";
 
     private const ulong FirstManagerStream = 1000;
 
@@ -243,7 +244,7 @@ internal sealed class ManagerRunner(
             }
         }
 
-        return isRemoved ? null : "no quorum of its managers has confirmed its removal";
+        return isRemoved ? null : "its removal has not been confirmed by a quorum of managers";
     }
 
     private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)
@@ -256,7 +257,7 @@ internal sealed class ManagerRunner(
         }
         catch (OperationCanceledException) when (part.Failure is { } reason && !cancellationToken.IsCancellationRequested)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"the log of the manager failed: {reason.Message}", reason);
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"the manager's log failed: {reason.Message}", reason);
         }
     }
 

@@ -40,7 +40,7 @@ public static class ManagerCalls
             SwarmException known => known,
             RpcException { StatusCode: StatusCode.DeadlineExceeded } => new SwarmException(
                 SwarmErrorCode.DeadlineExceeded,
-                "the manager has not responded in time",
+                "the manager did not respond in time",
                 error
             ),
             RpcException failed => RpcErrors.ToSwarmException(failed),

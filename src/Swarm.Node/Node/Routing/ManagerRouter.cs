@@ -83,7 +83,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 
         if (isAlone)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "the manager of this node does not run, and the node knows no other one");
+            throw new SwarmException(SwarmErrorCode.Unavailable, "this node's manager is not running, and no other manager is known");
         }
 
         IReadOnlyList<string> candidates = Candidates;
@@ -119,7 +119,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         return manager.Length > 0
             ? context.CreateConnector().Connect(manager, SwarmRoleNames.Manager)
             : own.ConnectInProcess(isVital: false)
-                ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the manager of this node does not run");
+                ?? throw new SwarmException(SwarmErrorCode.Unavailable, "this node's manager is not running");
     }
 
     /// <summary>Checks whether <see cref="Connect"/> would now select a better manager, or none.</summary>
@@ -127,7 +127,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     {
         if (connection is not Route route)
         {
-            throw new ArgumentException("Pass a connection that Connect or ConnectToAlternatives returned.", nameof(connection));
+            throw new ArgumentException("Pass a connection returned by Connect or ConnectToAlternatives.", nameof(connection));
         }
 
         (_, SwarmManager? used, string? nodeId, _) = route;
@@ -168,7 +168,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         throw new SwarmException(
             SwarmErrorCode.Unavailable,
             "the node is not running, so it cannot send requests to the cluster. Start the host first, or wait for ApplicationStarted. "
-                + "If the host is stopping, end the program without more requests"
+                + "If the host is stopping, exit without sending more requests"
         );
     }
 

@@ -39,19 +39,19 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "swarm.manager.nodes.lost",
             () => OfManager(static m => m.DispatcherStatistics.LostNodes),
             "{node}",
-            "Nodes that became DOWN because their heartbeats were missing"
+            "Nodes marked DOWN after missing heartbeats"
         );
         meter.CreateObservableGauge(
             "swarm.manager.networks.nodes",
             () => OfManager(static m => m.NetworkStreamStatistics.FollowingNodes),
             "{node}",
-            "Nodes that receive the content of their networks; only the leader sends it"
+            "Nodes subscribed to network updates; only the leader sends them"
         );
         meter.CreateObservableCounter(
             "swarm.manager.networks.changes",
             () => OfManager(static m => m.NetworkStreamStatistics.ChangesSent),
             "{change}",
-            "Changes of tasks, services, nodes and networks that this manager sent to nodes"
+            "Task, service, node and network changes sent to nodes by this manager"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.managers",
@@ -75,7 +75,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "swarm.cluster.updates",
             () => OfState("state", CountUpdates),
             "{service}",
-            "Services with an incomplete update, by its state"
+            "Services with an incomplete update, by update state"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.tasks",
@@ -87,31 +87,31 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "swarm.cluster.tasks.pending",
             () => OfState("reason", CountPending),
             "{task}",
-            "Tasks without a suitable node, by their main reason"
+            "Tasks without a suitable node, by primary reason"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.tasks.crashing",
             () => OfManager(m => m.Writer.IsLeading ? CountCrashing(m.Writer.Committed) : null),
             "{task}",
-            "Tasks in a crash loop: they were restarted at least 3 times in a row"
+            "Tasks in a crash loop (restarted at least 3 times in a row)"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.scaling.replicas",
             ScaledReplicasOfServices,
             "{task}",
-            "Replicas that scaling chose, for each service with autoscaling"
+            "Replica count chosen by the autoscaler, per service"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.host.certificate.remaining",
             RemainingOfHosts,
             "s",
-            "Time until the certificate of each host name expires"
+            "Time until each host name's certificate expires"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.problems",
             () => Problems(features),
             "{problem}",
-            "Problems that an operator must solve, with the name of the node or the service"
+            "Problems that need operator attention, by node or service name"
         );
         meter.CreateObservableGauge("swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
         foreach (ClusterGauge gauge in features.SelectMany(static feature => feature.CreateGauges()))

@@ -35,7 +35,7 @@ internal sealed class NodeTelemetry : IDisposable
             _meter.CreateHistogram(
                 "swarm.cluster.task.start.duration",
                 "s",
-                "Time from the creation of a task until it runs",
+                "Time from task creation until the task is running",
                 null,
                 StartDurations
             ),
@@ -63,10 +63,10 @@ internal sealed class NodeTelemetry : IDisposable
             "{session}",
             "Sessions that failed or could not be opened"
         );
-        _meter.CreateObservableCounter("swarm.node.certificate.renewals", Renewals, "{renewal}", "Renewals of the certificate");
+        _meter.CreateObservableCounter("swarm.node.certificate.renewals", Renewals, "{renewal}", "Certificate renewals");
         _meter.CreateObservableGauge("swarm.node.ready", Ready, "{node}", "1 if the node can run tasks and accept requests, otherwise 0");
         _meter.CreateObservableGauge("swarm.node.certificate.remaining", CertificateRemaining, "s", "Time until the certificate expires");
-        _meter.CreateObservableGauge("swarm.node.tasks", Tasks, "{task}", "Tasks on the node by state, until they are deleted");
+        _meter.CreateObservableGauge("swarm.node.tasks", Tasks, "{task}", "Tasks on the node by state, counted until they are deleted");
         AddLoadMetrics();
         new SwarmKitMetrics(() => _node.Manager, () => (_node.ClusterId, _node.NodeId)).AddTo(_swarmKitMeter);
         new ClusterMetrics(
@@ -92,21 +92,21 @@ internal sealed class NodeTelemetry : IDisposable
             "swarm.node.thread_pool.delay",
             static last => last.PoolDelay.TotalSeconds,
             "s",
-            "Time for which work waits for the thread pool"
+            "Time that work waits in the thread pool queue"
         );
         Add(
             "swarm.node.disk.write.age",
             static last => last.WriteAge.TotalSeconds,
             "s",
-            "Time for which the oldest write to the log has waited"
+            "Age of the oldest pending log write"
         );
         Add(
             "swarm.node.gc.pause.ratio",
             static last => last.Used.GcPauseTime / last.Interval,
             "1",
-            "Share of the last second in pauses of the garbage collector"
+            "Fraction of the last second spent in garbage collection pauses"
         );
-        _meter.CreateObservableGauge("swarm.node.overloaded", Overloads, "{node}", "1 for the cause that overloads the host, otherwise 0");
+        _meter.CreateObservableGauge("swarm.node.overloaded", Overloads, "{node}", "1 if this cause is overloading the host, otherwise 0");
 
         void Add(string name, Func<LoadSample, double> read, string unit, string description) =>
             _meter.CreateObservableGauge<double>(

@@ -61,7 +61,8 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
                     context,
                     new Status(
                         StatusCode.ResourceExhausted,
-                        $"a caller without a certificate can have {limits.MaxCallsPerConnection} open calls. Wait for their responses."
+                        $"an unauthenticated caller is limited to {limits.MaxCallsPerConnection} concurrent calls. "
+                            + "Wait for pending calls to complete."
                     )
                 );
                 return;
@@ -75,7 +76,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
                     context,
                     new Status(
                         StatusCode.ResourceExhausted,
-                        $"the request has {size} bytes. Without a certificate, the maximum is {limits.MaxRequestSize}."
+                        $"the request is {size} bytes, but the limit for callers without a certificate is {limits.MaxRequestSize}."
                     )
                 );
                 return;
@@ -150,7 +151,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
     {
         if (Interlocked.Increment(ref calls.Rejected) > limits.MaxRejectedCalls)
         {
-            calls.Connection.Abort(new ConnectionAbortedException("too many calls of this connection were rejected"));
+            calls.Connection.Abort(new ConnectionAbortedException("too many calls on this connection were rejected"));
         }
     }
 

@@ -54,11 +54,11 @@ public sealed class ControlSocketLock : IDisposable
             string reason;
             if (e is DirectoryNotFoundException)
             {
-                reason = $"its directory does not exist. Create the directory or set another {setting}.";
+                reason = $"its directory does not exist. Create the directory or set a different {setting}.";
             }
             else if (e is UnauthorizedAccessException)
             {
-                reason = $"permission denied. Set another {setting}, or run as a user with this permission.";
+                reason = $"permission denied. Set a different {setting}, or run as a user with the required permission.";
             }
             else
             {
@@ -94,7 +94,8 @@ public sealed class ControlSocketLock : IDisposable
         {
             if (FileStatus.Get(name).Kind is not (FileKind.None or FileKind.Regular))
             {
-                throw Rejected(path, $"cannot be created: its lock file {name} is not a regular file. Remove it or set another {setting}.");
+                throw Rejected(path,
+                    $"cannot be created: its lock file {name} is not a regular file. Remove it or set a different {setting}.");
             }
 
             FileStream file;
@@ -104,7 +105,7 @@ public sealed class ControlSocketLock : IDisposable
             }
             catch (IOException e) when (SafeFile.IsLockedByOther(e))
             {
-                throw Rejected(path, $"is in use: another manager is starting with it. Stop that manager or set another {setting}.", e);
+                throw Rejected(path, $"is in use by another manager that is starting. Stop that manager or set a different {setting}.", e);
             }
 
             // The previous owner may have deleted the file between our opening and locking it, which would make the lock ineffective.
@@ -130,7 +131,7 @@ public sealed class ControlSocketLock : IDisposable
         };
         if (found is not null)
         {
-            throw Rejected(path, $"cannot be created: {found} already exists at this path. Remove it or set another {setting}.");
+            throw Rejected(path, $"cannot be created: {found} already exists at this path. Remove it or set a different {setting}.");
         }
     }
 
@@ -165,7 +166,7 @@ public sealed class ControlSocketLock : IDisposable
             // The backlog is full, so a process is still listening.
         }
 
-        throw Rejected(path, $"is in use by another manager. Stop that manager or set another {setting}.");
+        throw Rejected(path, $"is in use by another manager. Stop that manager or set a different {setting}.");
     }
 
     private static SwarmException Rejected(string path, string problem, Exception? cause = null) =>

@@ -26,19 +26,19 @@ internal static class GrpcMetrics
     private static readonly Counter<long> Started = Meter.CreateCounter<long>(
         "grpc_server_started_total",
         null,
-        "Calls that the server started"
+        "Calls started on the server"
     );
 
     private static readonly Counter<long> Handled = Meter.CreateCounter<long>(
         "grpc_server_handled_total",
         null,
-        "Calls that the server completed, by their result"
+        "Calls completed on the server, by status"
     );
 
     private static readonly Histogram<double> Handling = Meter.CreateHistogram(
         "grpc_server_handling_seconds",
         "s",
-        "Time from the start to the end of a call",
+        "Call duration on the server",
         null,
         Durations
     );
@@ -126,7 +126,7 @@ internal static class RpcServerMeter
     private static readonly Counter<long> Rejected = Meter.CreateCounter<long>(
         "swarm.rpc.connections.rejected",
         "{connection}",
-        "Connections that the server closed because of their certificate or a limit"
+        "Connections closed by the server because of a rejected certificate or a limit"
     );
 
     /// <summary>Records a connection rejected for an invalid certificate.</summary>

@@ -89,7 +89,7 @@ public sealed class RpcServer : IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the server needs the certificate of the node. Join or create a cluster first."
+                "the server requires a node certificate. Join or create a cluster first."
             );
         }
 
@@ -260,9 +260,9 @@ public sealed class RpcServer : IAsyncDisposable
             error as SocketException ?? error.InnerException as SocketException ?? error.InnerException?.InnerException as SocketException;
         string reason = cause?.SocketErrorCode switch
         {
-            SocketError.AddressAlreadyInUse => $"address already in use. Stop the program that uses it, or set another {setting}.",
+            SocketError.AddressAlreadyInUse => $"address already in use. Stop the process that is using it, or set a different {setting}.",
             SocketError.AddressNotAvailable => $"this machine does not have this address. Set {setting} to an address of this machine.",
-            SocketError.AccessDenied => $"permission denied. Set another {setting}, or run as a user with this permission.",
+            SocketError.AccessDenied => $"permission denied. Set a different {setting}, or run as a user with the required permission.",
             _ => error.Message,
         };
         return new SwarmException(SwarmErrorCode.FailedPrecondition, $"{problem}: {reason}", error);
@@ -373,7 +373,7 @@ public sealed class RpcServer : IAsyncDisposable
 
     private static PeerIdentity RemotePeer(ServerCallContext context) =>
         context.GetHttpContext().Features.Get<PeerIdentity>()
-        ?? throw new InvalidOperationException("the connection of the call has no peer identity");
+        ?? throw new InvalidOperationException("the call's connection has no peer identity");
 
     private sealed record HandshakeInProgress(IDisposable Place, IDisposable Slot) : IDisposable
     {

@@ -80,7 +80,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         ArgumentOutOfRangeException.ThrowIfZero(keyId);
         if (key.Length != KeyBytes)
         {
-            throw new ArgumentException($"The key has {key.Length} bytes. It must have {KeyBytes} bytes.", nameof(key));
+            throw new ArgumentException($"The key must be {KeyBytes} bytes long, but is {key.Length} bytes.", nameof(key));
         }
 
         lock (_lock)
@@ -89,7 +89,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
             {
                 if (!known.HasMaterial(key))
                 {
-                    throw new ArgumentException($"Another key already has the id {keyId}.", nameof(keyId));
+                    throw new ArgumentException($"Another key already has the ID {keyId}.", nameof(keyId));
                 }
 
                 return;
@@ -120,7 +120,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         {
             if (_encrypting?.Id == keyId)
             {
-                throw new ArgumentException($"The key {keyId} is the current key. Call Use with another key first.", nameof(keyId));
+                throw new ArgumentException($"Key {keyId} is the current key. Call Use with another key first.", nameof(keyId));
             }
 
             var keys = new Dictionary<uint, LogDataKey>(_keys);
@@ -166,7 +166,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         LogDataKey key = _keys.GetValueOrDefault(keyId) ?? throw new CryptographicException($"the cipher has no key {keyId}");
         if (text.Length < Overhead)
         {
-            throw new CryptographicException("the data is too short to be encrypted");
+            throw new CryptographicException("the data is too short to be valid ciphertext");
         }
 
         Span<byte> encryptedText = text[..^Overhead];

@@ -122,7 +122,8 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
                 DiskOperation.Lock,
                 path,
                 0,
-                $"{known?.Reason ?? e.Message}. The directory is already in use, by this process or by another one. Stop the other user first",
+                $"{known?.Reason ?? e.Message}. The directory is already in use by this or another process. "
+                    + "Stop whatever is using it first",
                 known?.ErrorNumber ?? e.HResult,
                 e
             );

@@ -42,13 +42,13 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
     {
         if (from.Length < Size)
         {
-            throw new LogCorruptedException(file, 0, $"the file has only {from.Length} bytes, but its header has {Size}");
+            throw new LogCorruptedException(file, 0, $"the file is only {from.Length} bytes long, shorter than its {Size}-byte header");
         }
 
         crc = BinaryPrimitives.ReadUInt32LittleEndian(from[28..]);
         if (BinaryPrimitives.ReadUInt64LittleEndian(from) != magic || Crc32C.Append(Crc32C.Start, from[..28]) != crc)
         {
-            throw new LogCorruptedException(file, 0, $"the header, which is the first {Size} bytes, is damaged");
+            throw new LogCorruptedException(file, 0, $"the header (the first {Size} bytes) is corrupt");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(from[8..]);
@@ -62,9 +62,9 @@ internal readonly record struct FileHeader(ulong Magic, ulong Number, uint Previ
             : throw new LogCorruptedException(
                 file,
                 8,
-                $"its format version is {version}, but this program supports only version {Version}",
+                $"its format version is {version}, but this application supports only version {Version}",
                 LogProblem.UnsupportedVersion,
-                "Start the newer version of the program that wrote this file."
+                "Use the newer version of the application that wrote this file."
             );
     }
 }

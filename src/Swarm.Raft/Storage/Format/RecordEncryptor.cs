@@ -63,7 +63,7 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
 
         if (length < cipher.Overhead)
         {
-            throw new LogCorruptedException(file, offset, $"a record has only {length} bytes, less than encryption adds");
+            throw new LogCorruptedException(file, offset, $"a record is only {length} bytes long, less than the encryption overhead");
         }
 
         Span<byte> associated = stackalloc byte[AssociatedSize];
@@ -77,7 +77,7 @@ internal sealed class RecordEncryptor(ILogCipher cipher, string file, ulong numb
             throw new LogCorruptedException(
                 file,
                 offset,
-                $"a record cannot be decrypted with key {header.KeyId}: the record was modified, or another key has the same number",
+                $"a record cannot be decrypted with key {header.KeyId}: the record was modified, or a different key has the same ID",
                 e
             );
         }

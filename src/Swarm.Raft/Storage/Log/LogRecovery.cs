@@ -72,7 +72,7 @@ internal sealed class LogRecovery
         LogEnd? end = LogEnd.Read(files, directory);
         if (end is { IsDiscarded: true })
         {
-            throw new LogCorruptedException(directory, 0, "the start of a repair was interrupted");
+            throw new LogCorruptedException(directory, 0, "a repair was interrupted while it was starting");
         }
 
         var numbers = new List<ulong>();
@@ -125,7 +125,7 @@ internal sealed class LogRecovery
         }
         else if (FileLength < PreparedLength)
         {
-            OnLostEnd(new LogCorruptedException(last.Path, FileLength, $"the file ends here, but it had {PreparedLength} bytes"));
+            OnLostEnd(new LogCorruptedException(last.Path, FileLength, $"the file ends here, but it was {PreparedLength} bytes long"));
         }
         else if (end.Segment >= Segments[0].Number && !_hasReachedEnd)
         {
@@ -133,14 +133,14 @@ internal sealed class LogRecovery
                 new LogCorruptedException(
                     last.Path,
                     End,
-                    $"its records end here, without the one that was durable at offset {end.Offset} of segment {end.Segment}"
+                    $"its records end here, before the record that was durable at offset {end.Offset} of segment {end.Segment}"
                 )
             );
         }
         else if (_end is null)
         {
             OnLostEnd(
-                new LogCorruptedException(Path.Combine(directory, FileNames.End), 0, "without it, nothing shows that the log is complete")
+                new LogCorruptedException(Path.Combine(directory, FileNames.End), 0, "the log cannot be verified without this file")
             );
         }
     }
@@ -152,7 +152,7 @@ internal sealed class LogRecovery
         using var reader = new RecordReader(files.Open(path, writable: false), FileHeader.Segment, cipher, WindowBytes, reuse: false);
         if (reader.Header.Number != number)
         {
-            throw new LogCorruptedException(path, 16, $"the file contains segment {reader.Header.Number}, but has the name of another one");
+            throw new LogCorruptedException(path, 16, $"the file contains segment {reader.Header.Number}, not the one in its name");
         }
 
         if (!first && reader.Header.Previous != Chain)
@@ -170,7 +170,7 @@ internal sealed class LogRecovery
             throw new LogCorruptedException(
                 path,
                 FileHeader.Size,
-                "its first record, which was durable before the file got its name, is damaged"
+                "its first record is corrupt, although it was durable before the file was renamed into place"
             );
         }
 
@@ -192,7 +192,7 @@ internal sealed class LogRecovery
             if (reader.FindLaterDurableRecord(End) is { } witness)
             {
                 string finding =
-                    $"the record at this offset is damaged, but it was already durable when the record at offset {witness} was written";
+                    $"the record at this offset is corrupt, but it was already durable when the record at offset {witness} was written";
                 OnLostEnd(new LogCorruptedException(path, End, finding));
             }
 

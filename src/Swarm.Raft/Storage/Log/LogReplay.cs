@@ -10,7 +10,7 @@ internal sealed class LogReplay
     private readonly List<LogEntry> _batch = [];
     private LogIdentity? _identity;
 
-    internal LogIdentity Identity => _identity ?? throw new InvalidOperationException("The log was not read yet.");
+    internal LogIdentity Identity => _identity ?? throw new InvalidOperationException("The log has not been read yet.");
 
     internal HardState HardState { get; private set; }
 

@@ -153,7 +153,7 @@ internal sealed class WriteAheadLog : IDisposable
             {
                 if (entry.Index != ++last || entry.Data.Length > RecordHeader.MaxLength / 2)
                 {
-                    throw new ArgumentException($"entry {entry} is out of order, or too large.", nameof(entries));
+                    throw new ArgumentException($"entry {entry} is out of order or too large.", nameof(entries));
                 }
             }
         }

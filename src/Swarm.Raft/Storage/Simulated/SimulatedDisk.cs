@@ -444,7 +444,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
     {
         if (file.Start != _starts)
         {
-            throw new LogIOException(operation, file.Path, offset, "the program that opened the file has ended");
+            throw new LogIOException(operation, file.Path, offset, "the process that opened the file has exited");
         }
     }
 

@@ -23,7 +23,7 @@ public sealed class SnapshotReadStream : Stream
         {
             if (!_records.TryNext(out RecordHeader header, out ArraySegment<byte> body) || header.Kind != RecordKind.SnapshotHead)
             {
-                throw Corrupted("its first record is damaged");
+                throw Corrupted("its first record is corrupt");
             }
 
             KeyId = header.KeyId;
@@ -149,14 +149,14 @@ public sealed class SnapshotReadStream : Stream
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
     public override void SetLength(long value) =>
-        throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
+        throw new NotSupportedException("A snapshot can only be read sequentially.");
 
     /// <summary>Not supported.</summary>
     /// <param name="buffer">Not used.</param>
     /// <param name="offset">Not used.</param>
     /// <param name="count">Not used.</param>
     public override void Write(byte[] buffer, int offset, int count) =>
-        throw new NotSupportedException("A snapshot can only be read, from its beginning to its end.");
+        throw new NotSupportedException("A snapshot can only be read sequentially.");
 
     /// <summary>Reads and verifies the remaining content.</summary>
     internal void Verify()
@@ -199,7 +199,7 @@ public sealed class SnapshotReadStream : Stream
 
         if (!_records.TryNext(out RecordHeader header, out ArraySegment<byte> body))
         {
-            throw Corrupted("a chunk is damaged");
+            throw Corrupted("a chunk is corrupt");
         }
 
         if (header.Kind == RecordKind.SnapshotChunk)

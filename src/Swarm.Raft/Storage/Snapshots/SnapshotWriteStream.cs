@@ -84,7 +84,7 @@ public sealed class SnapshotWriteStream : Stream
     public override long Position
     {
         get => Length;
-        set => throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
+        set => throw new NotSupportedException("A snapshot can only be written sequentially.");
     }
 
     /// <summary>The id of the key that encrypts the first record. Later records can have a newer key, but never an older one.</summary>
@@ -182,19 +182,19 @@ public sealed class SnapshotWriteStream : Stream
     /// <param name="count">Not used.</param>
     /// <returns>This method always throws.</returns>
     public override int Read(byte[] buffer, int offset, int count) =>
-        throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
+        throw new NotSupportedException("A snapshot can only be written sequentially.");
 
     /// <summary>Not supported.</summary>
     /// <param name="offset">Not used.</param>
     /// <param name="origin">Not used.</param>
     /// <returns>This method always throws.</returns>
     public override long Seek(long offset, SeekOrigin origin) =>
-        throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
+        throw new NotSupportedException("A snapshot can only be written sequentially.");
 
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
     public override void SetLength(long value) =>
-        throw new NotSupportedException("A snapshot can only be written, from its beginning to its end.");
+        throw new NotSupportedException("A snapshot can only be written sequentially.");
 
     /// <summary>Closes the file. An incomplete snapshot is deleted.</summary>
     /// <param name="disposing">True if called from Dispose; false if called from a finalizer.</param>

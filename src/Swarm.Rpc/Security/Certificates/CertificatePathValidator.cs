@@ -62,7 +62,7 @@ internal static class CertificatePathValidator
         }
         catch (CryptographicException e)
         {
-            return $"the certificate is damaged: {e.Message}";
+            return $"the certificate is corrupt: {e.Message}";
         }
     }
 
@@ -195,7 +195,7 @@ internal static class CertificatePathValidator
             var usage = issuer.Extensions.OfType<X509KeyUsageExtension>().FirstOrDefault();
             if (usage is not null && !usage.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign))
             {
-                return "the issuer may not sign certificates";
+                return "the issuer is not allowed to sign certificates";
             }
 
             // Count the CAs after the leaf (the first element), up to and including the child. Self-issued certificates don't count (RFC

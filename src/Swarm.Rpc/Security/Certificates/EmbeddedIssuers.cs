@@ -59,6 +59,6 @@ internal static class EmbeddedIssuers
         byte[] content = new byte[address.Length];
         return Convert.TryFromBase64Chars(address.AsSpan(Prefix.Length), content, out int length)
             ? X509CertificateLoader.LoadCertificate(content.AsSpan(0, length))
-            : throw new CryptographicException("the address of its issuer is not valid");
+            : throw new CryptographicException("its issuer URL is not valid");
     }
 }

@@ -30,7 +30,7 @@ public static class PemCertificates
         }
         catch (CryptographicException e)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the {what} is damaged: {e.Message}", e);
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the {what} is corrupt: {e.Message}", e);
         }
 
         return found.Count is > 0 and <= MaxCertificates

@@ -111,8 +111,9 @@ public sealed class CertificateDirectory
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the state directory {Path} belongs to another cluster than the join token. "
-                    + "To join the new cluster, stop the node and run 'swarmd leave --force' with the same options, or use an empty directory."
+                $"the state directory {Path} belongs to a different cluster than the join token. "
+                    + "To join the new cluster, stop the node and run 'swarmd leave --force' with the same options, "
+                    + "or use an empty directory."
             );
         }
 
@@ -212,7 +213,7 @@ public sealed class CertificateDirectory
 
         if (!_issuer.IsKeyOf(root, key))
         {
-            throw Damaged($"{RootKeyFile} does not belong to {RootFile}");
+            throw Damaged($"{RootKeyFile} does not match {RootFile}");
         }
 
         if (!isCurrent)
@@ -311,8 +312,9 @@ public sealed class CertificateDirectory
             ? stored
             : throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the key in {File(name)} is encrypted, because this node is a locked manager. Start it with its unlock key "
-                    + "(--unlock-key SWMKEY-1-…, in C#: SwarmNodeOptions.Storage.UnlockKey) and with the file that contains its encrypted keys."
+                $"the key in {File(name)} is encrypted because this node is a locked manager. "
+                    + "Start it with its unlock key (--unlock-key SWMKEY-1-…, in C#: "
+                    + "SwarmNodeOptions.Storage.UnlockKey) and the file that contains its encrypted keys."
             );
     }
 
@@ -366,7 +368,7 @@ public sealed class CertificateDirectory
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"this user cannot {verb} the state directory {Path}: {e.Message}",
+                $"the current user cannot {verb} the state directory {Path}: {e.Message}",
                 e
             );
         }
@@ -379,8 +381,8 @@ public sealed class CertificateDirectory
     private SwarmException Damaged(string what, Exception? cause = null) =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"the certificates in {Path} are damaged: {what}. Restore the files. "
-                + "If other managers run, you can also copy the directory, empty it, and join again.",
+            $"the certificates in {Path} are corrupt: {what}. Restore the files. "
+                + "If other managers are running, you can instead back up the directory, empty it, and rejoin.",
             cause
         );
 }

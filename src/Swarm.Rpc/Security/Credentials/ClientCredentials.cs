@@ -58,7 +58,7 @@ public sealed class ClientCredentials : IPeerCredentials
             info.Subject.OrganizationalUnit is SwarmRoleNames.Client or SwarmRoleNames.ReadOnlyClient or SwarmRoleNames.RestrictedClient;
         if (!isClient || info.Subject.CommonName.Length == 0 || info.Subject.Organization.Length == 0)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not the certificate of a client");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a client certificate");
         }
 
         if (issuer.FindDamage(rootPem, pair.CertificatePem) is { } damage)
@@ -68,7 +68,7 @@ public sealed class ClientCredentials : IPeerCredentials
 
         return issuer.IsKeyOf(pair.CertificatePem, pair.KeyPem)
             ? new ClientCredentials(pair, rootPem, info)
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the private key does not belong to the client's certificate");
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the private key does not match the client's certificate");
     }
 
     /// <inheritdoc/>

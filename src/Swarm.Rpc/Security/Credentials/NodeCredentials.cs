@@ -70,7 +70,7 @@ public sealed class NodeCredentials : IPeerCredentials
         NodeCertificateInfo info = issuer.Read(pair.CertificatePem, rootPem);
         if (!issuer.IsKeyOf(pair.CertificatePem, pair.KeyPem))
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the private key does not belong to the node's certificate");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the private key does not match the node's certificate");
         }
 
         return new NodeCredentials(pair, rootPem, info);

@@ -44,7 +44,7 @@ public sealed class ClusterCa
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "the root key does not belong to the root certificate. Use a key and a certificate that were created together."
+                "the root key does not match the root certificate. Use a key and certificate that were created together."
             );
         }
 

@@ -174,12 +174,12 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             chain = certificatePem is null ? [] : PemCertificates.Read(certificatePem);
             if (!roots.All(static root => CertificateSignature.Verify(root, root)))
             {
-                return "the root certificate has no valid signature of its own key";
+                return "the root certificate does not have a valid self-signature";
             }
 
             X509Certificate2[] issuers = [.. chain.Skip(1).Concat(roots).Where(issuer => chain.Count > 0 && NamesIssuer(chain[0], issuer))];
             return issuers.Length > 0 && !issuers.Any(issuer => CertificateSignature.Verify(chain[0], issuer))
-                ? "the certificate has no valid signature of its issuer"
+                ? "the certificate does not have a valid signature from its issuer"
                 : null;
         }
         catch (Exception e) when (e is SwarmException or CryptographicException)
@@ -234,7 +234,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         );
         return CertificateSignature.Verify(cross, issuer)
             ? ToPem(cross.ExportCertificatePem())
-            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not match the root certificate");
     }
 
     /// <inheritdoc/>
@@ -270,7 +270,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             );
             return CertificateSignature.Verify(signed, opened.Certificate)
                 ? opened
-                : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+                : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not match the root certificate");
         }
         catch
         {
@@ -467,7 +467,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         string text = Encoding.UTF8.GetString(pem.Span);
         return TryImport(ECDsa.Create(), text)
             ?? TryImport(RSA.Create(), text)
-            ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a supported private key in PEM");
+            ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a supported PEM private key");
     }
 
     // Discard the exception message so that key material cannot leak into logs.
@@ -516,7 +516,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
     private static X509Certificate2 OpenAuthority(ByteString pem)
     {
-        IReadOnlyList<X509Certificate2> certificates = PemCertificates.Read(pem, "certificate of the authority");
+        IReadOnlyList<X509Certificate2> certificates = PemCertificates.Read(pem, "CA certificate");
         if (
             certificates.Count == 1
             && certificates[0].Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is { CertificateAuthority: true }
@@ -529,7 +529,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
         throw new SwarmException(
             SwarmErrorCode.InvalidArgument,
-            "this must be exactly one certificate, and it must be allowed to sign other certificates"
+            "expected exactly one certificate, which must be a CA certificate"
         );
     }
 

@@ -57,7 +57,7 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     {
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not match the root certificate");
         }
 
         string key = Fields(requestPem, "REQUEST", 1, "certificate request")[0];
@@ -144,8 +144,8 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     public override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
     {
         string[] fields = Split(authorityPem) is ["CROSS", ..]
-            ? Fields(authorityPem, "CROSS", 4, "certificate of the authority")
-            : Fields(authorityPem, "ROOT", 3, "certificate of the authority");
+            ? Fields(authorityPem, "CROSS", 4, "CA certificate")
+            : Fields(authorityPem, "ROOT", 3, "CA certificate");
         return new CertificateAuthorityInfo(
             ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority),
             ByteString.CopyFromUtf8(fields[0]),
@@ -159,10 +159,10 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
         ArgumentNullException.ThrowIfNull(root);
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not match the root certificate");
         }
 
-        string[] authority = Fields(authorityPem, "ROOT", 3, "certificate of the authority");
+        string[] authority = Fields(authorityPem, "ROOT", 3, "CA certificate");
         return Write("CROSS", authority[0], Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0], authority[1], authority[2]);
     }
 
@@ -170,7 +170,7 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     public override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
     {
         ArgumentNullException.ThrowIfNull(authority);
-        return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "certificate of the authority")[0]);
+        return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "CA certificate")[0]);
     }
 
     /// <inheritdoc/>

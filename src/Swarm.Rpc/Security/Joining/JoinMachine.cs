@@ -73,7 +73,7 @@ internal sealed class JoinMachine
             (JoinStep.FetchRoot or JoinStep.RequestCertificate or JoinStep.PollStatus, JoinOutcome.CallFailed failed) => OnCallFailed(
                 failed.Error
             ),
-            _ => throw new InvalidOperationException($"the outcome {outcome} does not belong to the step {_last}"),
+            _ => throw new InvalidOperationException($"outcome {outcome} is not valid for step {_last}"),
         };
         _last = next;
         return next;
@@ -146,7 +146,7 @@ internal sealed class JoinMachine
             ? new JoinStep.Failed(
                 new SwarmException(
                     SwarmErrorCode.DeadlineExceeded,
-                    "the manager did not issue a certificate in time. Check its log, and check that the cluster has a leader."
+                    "the manager did not issue a certificate in time. Check its log and that the cluster has a leader."
                 )
             )
             : new JoinStep.Pause(PollInterval, Poll());
@@ -161,7 +161,7 @@ internal sealed class JoinMachine
             return credentials.NodeId == _nodeId
                 ? new JoinStep.Done(credentials)
                 : new JoinStep.Failed(
-                    new SwarmException(SwarmErrorCode.PermissionDenied, "the manager issued the certificate of another node")
+                    new SwarmException(SwarmErrorCode.PermissionDenied, "the manager issued a certificate for a different node")
                 );
         }
         catch (SwarmException e)

@@ -47,7 +47,7 @@ public sealed class JoinToken
     {
         if (secret.Length != SecretBytes)
         {
-            throw new ArgumentException($"The secret of a join token has {SecretBytes} bytes, not {secret.Length}.", nameof(secret));
+            throw new ArgumentException($"A join token secret must be {SecretBytes} bytes, not {secret.Length}.", nameof(secret));
         }
 
         string digest = DigestOf(rootPem);
@@ -70,12 +70,12 @@ public sealed class JoinToken
         string[] parts = token.Split('-');
         if (parts[0] != "SWMTKN")
         {
-            throw Invalid("this is not a join token, because it does not start with SWMTKN-");
+            throw Invalid("this is not a join token because it does not start with SWMTKN-");
         }
 
         if (parts.Length > 1 && parts[1] is not ("1" or "2"))
         {
-            throw Invalid($"the join token has the unknown version {Shorten(parts[1])}, but only versions 1 and 2 are supported");
+            throw Invalid($"the join token has unknown version {Shorten(parts[1])}. Only versions 1 and 2 are supported");
         }
 
         int skip = parts.Length > 1 && parts[1] == "2" ? 3 : 2;
@@ -86,7 +86,7 @@ public sealed class JoinToken
 
         if (parts.Length > skip + 2)
         {
-            throw Invalid("the join token has extra characters at its end");
+            throw Invalid("the join token has extra trailing characters");
         }
 
         if (skip == 3 && parts[2] != "0")
@@ -94,9 +94,9 @@ public sealed class JoinToken
             throw parts[2] == "1"
                 ? new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    "the cluster of this join token requires FIPS mode, which this node does not support"
+                    "this join token's cluster requires FIPS mode, which this node does not support"
                 )
-                : Invalid("the FIPS part of the join token is neither 0 nor 1");
+                : Invalid("the join token's FIPS flag must be 0 or 1");
         }
 
         CheckPart(parts[skip], DigestLength, "digest");
@@ -141,7 +141,7 @@ public sealed class JoinToken
     internal static SwarmException CreateWrongRootError() =>
         new(
             SwarmErrorCode.PermissionDenied,
-            "the join token does not belong to this cluster: the manager has a root certificate with another digest. Check the address. "
+            "the join token does not belong to this cluster: the manager's root certificate has a different digest. Check the address. "
                 + HowToGetOne
         );
 
@@ -160,7 +160,7 @@ public sealed class JoinToken
 
         if (part.AsSpan().ContainsAnyExcept(Digits))
         {
-            throw Invalid($"the join token is damaged: its {what} can contain only digits and lower-case letters");
+            throw Invalid($"the join token is malformed: its {what} can contain only digits and lowercase letters");
         }
     }
 

@@ -134,7 +134,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
             // A manager that is still joining serves only the other managers. The next attempt can ask another one.
             { StatusCode: StatusCode.Unimplemented } => new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"{address} does not issue certificates yet. Check that it is a manager of the cluster.",
+                $"{address} is not issuing certificates yet. Check that it is a manager of the cluster.",
                 e
             ),
             _ => RpcErrors.ToSwarmException(e),

@@ -47,7 +47,7 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     public static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) =>
         bytes.Length == KeyBytes
             ? new UnlockKey(bytes.ToArray())
-            : throw Invalid($"an unlock key must have {KeyBytes} bytes, but this key has {bytes.Length}");
+            : throw Invalid($"an unlock key must be {KeyBytes} bytes, but this key is {bytes.Length}");
 
     /// <summary>Parses a key.</summary>
     /// <param name="text">The key to parse. Leading and trailing whitespace is ignored.</param>
@@ -69,7 +69,7 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
 
         if (!trimmed.StartsWith(Prefix, StringComparison.Ordinal))
         {
-            throw Invalid($"this is not an unlock key, because it does not start with {Prefix}. {HowToGetIt}");
+            throw Invalid($"this is not an unlock key because it does not start with {Prefix}. {HowToGetIt}");
         }
 
         string encoded = trimmed[Prefix.Length..];

@@ -32,7 +32,7 @@ internal static class CopiedFiles
             // A tmpfs would hide the copy. In other mounts, it would outlive the task and be visible to other tasks.
             if (mounts.FirstOrDefault(m => IsBelow(file.Target, m.Target) && !(isSecret && IsBelow(Secrets, m.Target))) is { } mount)
             {
-                throw Rejected(file, $"it is inside the mount at '{mount.Target}'. Use a target outside of this mount");
+                throw Rejected(file, $"it is inside the mount at '{mount.Target}'. Use a target outside this mount");
             }
 
             string directory = file.Target[..file.Target.LastIndexOf('/')];
@@ -113,10 +113,10 @@ internal static class CopiedFiles
     }
 
     private static int ToId(DependencyFile file, uint id) =>
-        id <= int.MaxValue ? (int)id : throw Rejected(file, $"the id {id} is too large. Use an id up to {int.MaxValue}");
+        id <= int.MaxValue ? (int)id : throw Rejected(file, $"the ID {id} is too large. Use an ID up to {int.MaxValue}");
 
     private static bool IsBelow(string path, string directory) => path.StartsWith(directory.TrimEnd('/') + "/", StringComparison.Ordinal);
 
     private static TaskControllerException Rejected(DependencyFile file, string why) =>
-        new($"the engine cannot mount files of this machine, and {file.Target} cannot be copied into the container: {why}");
+        new($"the engine cannot mount files from this machine, and {file.Target} cannot be copied into the container: {why}");
 }

@@ -44,7 +44,7 @@ internal static class DependencyPlanner
     /// <summary>Gets the directory for a task's files.</summary>
     /// <exception cref="TaskControllerException">The task ID is not a valid directory name.</exception>
     public static string DirectoryOf(string root, string taskId) =>
-        IsName(taskId) ? Path.Combine(root, taskId) : throw new TaskControllerException($"'{taskId}' is not a valid id");
+        IsName(taskId) ? Path.Combine(root, taskId) : throw new TaskControllerException($"'{taskId}' is not a valid ID");
 
     /// <summary>Checks whether an ID is safe to use as a directory name.</summary>
     public static bool IsName(string id) => id.Length > 0 && id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
@@ -107,7 +107,7 @@ internal static class DependencyPlanner
             return number;
         }
 
-        throw new TaskControllerException($"{what}: '{text}' is not a valid user or group id");
+        throw new TaskControllerException($"{what}: '{text}' is not a valid user or group ID");
     }
 
     private static TaskControllerException Missing(string what, string id) =>

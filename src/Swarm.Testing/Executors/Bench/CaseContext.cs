@@ -99,7 +99,7 @@ internal sealed class CaseContext
         await ExpectSuccessAsync("detaching the executor", Target.DetachAsync(Executor, Cancellation).AsTask());
         if (callInProgress is not null)
         {
-            await EndAsync("the call of the crashed agent", callInProgress);
+            await EndAsync("the crashed agent's call", callInProgress);
         }
 
         Executor = await Target.CreateExecutorAsync(Cancellation);
@@ -114,7 +114,7 @@ internal sealed class CaseContext
         }
         catch (TimeoutException) when (!call.IsCompleted)
         {
-            throw new ConformanceException($"{what} has not ended after {Target.Timeout.TotalSeconds:0.###} s");
+            throw new ConformanceException($"{what} did not complete within {Target.Timeout.TotalSeconds:0.###} s");
         }
         catch (Exception) when (call.IsCompleted)
         {
@@ -152,7 +152,7 @@ internal sealed class CaseContext
     {
         if ((end.Kind & allowed) == 0)
         {
-            throw new ConformanceException($"{what} ended with {end}, but expected {allowed}", end.Error);
+            throw new ConformanceException($"{what} completed with {end}, but expected {allowed}", end.Error);
         }
     }
 
@@ -170,7 +170,7 @@ internal sealed class CaseContext
         long begin = Time.GetTimestamp();
         while (!await holds())
         {
-            Require(Time.GetElapsedTime(begin) < Target.Timeout, $"{what}: not true after {Target.Timeout.TotalSeconds:0.###} s");
+            Require(Time.GetElapsedTime(begin) < Target.Timeout, $"{what}: still not true after {Target.Timeout.TotalSeconds:0.###} s");
             await Task.Delay(LookDelay, Time, Cancellation);
         }
     }

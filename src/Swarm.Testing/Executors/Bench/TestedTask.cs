@@ -65,18 +65,18 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
         CaseContext.Require(
             end,
             code == 0 ? CallEndKind.Succeeded : CallEndKind.Exited,
-            $"the wait for work that ends with exit code {code}"
+            $"the wait for work that exits with code {code}"
         );
         if (end.Error is TaskExitException exit && bench.Has(ConformanceFeatures.Exits))
         {
-            CaseContext.Require(exit.ExitCode == code, $"the work ended with exit code {code}, but the wait reported {exit.ExitCode}");
+            CaseContext.Require(exit.ExitCode == code, $"the work exited with code {code}, but the wait reported {exit.ExitCode}");
         }
     }
 
     public async Task<WorkObservation> ObserveAsync() => await bench.Target.ObserveAsync(Task, bench.Cancellation);
 
     /// <summary>Waits until the workload is running, and asserts that it was started only once.</summary>
-    public Task ExpectRunningAsync() => bench.EventuallyAsync("the work runs", async () =>
+    public Task ExpectRunningAsync() => bench.EventuallyAsync("the work is running", async () =>
         {
             WorkObservation seen = await ObserveAsync();
             ExpectOneStart(seen);
@@ -87,7 +87,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
     public async Task ExpectStoppedAsync(string after)
     {
         WorkObservation seen = await ObserveAsync();
-        CaseContext.Require(seen.Running == 0, $"after {after} returned, the work still runs");
+        CaseContext.Require(seen.Running == 0, $"after {after} returned, the work is still running");
         ExpectOneStart(seen);
     }
 
@@ -101,7 +101,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
     public async Task ExpectRemovedAsync(string after)
     {
         WorkObservation seen = await ObserveAsync();
-        CaseContext.Require(seen.Running == 0, $"after {after} returned, the work still runs");
+        CaseContext.Require(seen.Running == 0, $"after {after} returned, the work is still running");
         CaseContext.Require(!seen.HasLeftovers, $"after {after} returned, parts of the task still exist");
     }
 
@@ -163,7 +163,7 @@ internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDepen
     private static void ExpectOneStart(WorkObservation seen) =>
         CaseContext.Require(
             seen.Running <= 1 && seen.Starts is null or <= 1,
-            $"the work was started {seen.Starts} times, and {seen.Running} instances run"
+            $"the work was started {seen.Starts} times, and {seen.Running} instances are running"
         );
 }
 
@@ -183,7 +183,7 @@ internal sealed class PendingWait
 
     public static PendingWait Begin(CaseContext bench, TestedTask subject) => new(bench, subject);
 
-    public void ExpectPending() => CaseContext.Require(!_call.IsCompleted, "the wait has ended, but the work still runs");
+    public void ExpectPending() => CaseContext.Require(!_call.IsCompleted, "the wait completed, but the work is still running");
 
     public async Task<CallEnd> EndAsync()
     {
@@ -199,6 +199,6 @@ internal sealed class PendingWait
     {
         ExpectPending();
         _cancel.Cancel();
-        CaseContext.Require(await EndAsync(), CallEndKind.Cancelled, "the cancelled wait");
+        CaseContext.Require(await EndAsync(), CallEndKind.Cancelled, "the canceled wait");
     }
 }

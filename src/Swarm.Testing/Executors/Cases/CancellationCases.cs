@@ -17,20 +17,20 @@ internal static class CancellationCases
         {
             cases.Add(
                 $"Cancel_{char.ToUpperInvariant(call[0])}{call[1..]}_TaskCanContinue",
-                $"A cancelled {call} ends, and the next calls continue. The work is started at most once.",
+                $"A canceled {call} returns, and subsequent calls succeed. The work is started at most once.",
                 bench => AtEveryMomentAsync(bench, call)
             );
         }
 
         cases.Add(
             "Cancel_Wait_WorkContinues",
-            "A cancelled wait ends as cancelled. The work continues, and a new wait is possible.",
+            "A canceled wait completes as canceled. The work keeps running and can be waited on again.",
             WaitAsync
         );
         cases.Add(
             ConformanceFeatures.Kill,
             "Cancel_ShutdownWhileWorkIgnoresStop_EndsImmediately",
-            "A cancelled shutdown does not wait for the grace period. Terminate then ends the work.",
+            "A canceled shutdown does not wait for the grace period. Terminate then kills the work.",
             IgnoringStopAsync
         );
     }
@@ -47,7 +47,7 @@ internal static class CancellationCases
                 cancel.Cancel();
             }
 
-            CaseContext.Require(await subject.CallAsync(call, cancel.Token), Either, $"the cancelled {call}");
+            CaseContext.Require(await subject.CallAsync(call, cancel.Token), Either, $"the canceled {call}");
             await subject.ContinueAsync(call, firstStart: CallEndKind.Succeeded);
         }
     }
@@ -75,7 +75,7 @@ internal static class CancellationCases
         CaseContext.Require(
             await subject.CallAsync("wait", cancelled.Token),
             CallEndKind.Cancelled,
-            "the wait that was cancelled before it started"
+            "the wait that was canceled before it started"
         );
         for (int times = 0; times < 3; times++)
         {
@@ -97,10 +97,11 @@ internal static class CancellationCases
         using var cancel = new CancellationTokenSource();
         Task shutdown = subject.Begin("shutdown", cancel.Token);
         await bench.WaitShortlyAsync();
-        CaseContext.Require(!shutdown.IsCompleted, "shutdown ended before the grace period, but the work ignores the stop request");
+        CaseContext.Require(!shutdown.IsCompleted,
+            "shutdown completed before the grace period elapsed, even though the work ignores the stop request");
         cancel.Cancel();
-        await bench.EndAsync("the cancelled shutdown", shutdown);
-        CaseContext.Require(CallEnd.Of(shutdown), CallEndKind.Cancelled, "the cancelled shutdown");
+        await bench.EndAsync("the canceled shutdown", shutdown);
+        CaseContext.Require(CallEnd.Of(shutdown), CallEndKind.Cancelled, "the canceled shutdown");
         await subject.TerminateAsync();
         await subject.ExpectStoppedAsync("terminate");
     }

@@ -25,15 +25,15 @@ internal static class ContractCases
             "The description contains the number of CPUs and the amount of memory.",
             ResourcesAsync
         );
-        cases.Add("CanRun_OtherRuntime_IsFalse", "CanRun and CreateController reject a task of another runtime.", ForeignAsync);
-        cases.Add("CreateController_HasNoSideEffects", "The creation of a controller has no side effects.", CreateAsync);
-        cases.Add(Always, "Configure_IsAccepted", "Changes of the node and its keys are accepted at any time.", ConfigureAsync);
+        cases.Add("CanRun_OtherRuntime_IsFalse", "CanRun and CreateController reject a task for a different runtime.", ForeignAsync);
+        cases.Add("CreateController_HasNoSideEffects", "Creating a controller has no side effects.", CreateAsync);
+        cases.Add(Always, "Configure_IsAccepted", "Changes to the node and its keys are accepted at any time.", ConfigureAsync);
     }
 
     private static async Task DescribeAsync(CaseContext bench)
     {
         string name = bench.Executor.RuntimeName;
-        CaseContext.Require(name.Length > 0 && !name.Any(char.IsUpper), $"the runtime name '{name}' is empty or not in lower case");
+        CaseContext.Require(name.Length > 0 && !name.Any(char.IsUpper), $"the runtime name '{name}' is empty or not lowercase");
         NodeDescription first = await GetDescriptionAsync(bench);
         PluginDescription[] named = [.. (first.Engine?.Plugins ?? []).Where(p => p.Type == RuntimePlugins.PluginType && p.Name == name)];
         CaseContext.Require(named.Length == 1, $"the description lists runtime '{name}' {named.Length} times, but expected once");
@@ -68,7 +68,8 @@ internal static class ContractCases
         });
         CaseContext.Require(
             end.Error is SwarmException { Code: SwarmErrorCode.InvalidArgument },
-            $"CreateController for a task of another runtime ended with {end}, but expected a SwarmException InvalidArgument"
+            $"CreateController for a task of a different runtime completed with {end}, "
+                + "but expected a SwarmException with code InvalidArgument"
         );
         CaseContext.Require(bench.Executor.CanRun(bench.NewTask().Task), "CanRun is false for a task of the executor's own runtime");
     }
@@ -78,8 +79,8 @@ internal static class ContractCases
         TestedTask subject = bench.NewTask();
         _ = subject.Controller;
         await bench.WaitShortlyAsync();
-        await subject.ExpectUnstartedAsync("the creation of a controller");
-        await subject.ExpectRemovedAsync("the creation of a controller");
+        await subject.ExpectUnstartedAsync("creating a controller");
+        await subject.ExpectRemovedAsync("creating a controller");
     }
 
     private static async Task ConfigureAsync(CaseContext bench)

@@ -15,7 +15,7 @@ internal static class CrashCases
             cases.Add(
                 Adoption,
                 $"Crash_During{char.ToUpperInvariant(call[0])}{call[1..]}_TaskContinues",
-                $"If the agent crashes during {call}, the next agent continues the task. The work is started at most once.",
+                $"If the agent crashes during {call}, the next agent resumes the task. The work is started at most once.",
                 bench => DuringAsync(bench, call)
             );
         }
@@ -23,33 +23,33 @@ internal static class CrashCases
         cases.Add(
             Adoption,
             "Crash_Repeated_WorkContinues",
-            "After any number of agent crashes, the work still runs and exists only once.",
+            "After any number of agent crashes, exactly one instance of the work is still running.",
             AgainAsync
         );
         cases.Add(
             Exits,
             "Crash_WorkEndedMeanwhile_ExitCodeIsKnown",
-            "If work ends while no agent runs, its exit code is still reported.",
+            "If work exits while no agent is running, its exit code is still reported.",
             bench => MeanwhileAsync(bench, waitsFirst: false)
         );
         cases.Add(
             Exits,
             "Crash_AfterTheEnd_ExitCodeIsKnown",
-            "If work ended before the agent crashed, its exit code is still reported.",
+            "If work exited before the agent crashed, its exit code is still reported.",
             bench => MeanwhileAsync(bench, waitsFirst: true)
         );
         if ((cases.Features & Adoption) == 0)
         {
             cases.Add(
                 "Crash_WorkIsLost_IsNotReportedAsSuccess",
-                "If running work ended with the agent, the wait of the next agent fails. Otherwise the task would be COMPLETE.",
+                "If running work died with the agent, the next agent's wait fails. Otherwise, the task would be reported as COMPLETE.",
                 LostAsync
             );
         }
 
         cases.Add(
             "Reconcile_UnknownTasks_AreEndedAndRemoved",
-            "Work of unknown tasks is ended and removed. Work of known tasks continues.",
+            "Work for unknown tasks is stopped and removed. Work for known tasks keeps running.",
             ReconcileAsync
         );
     }
@@ -131,7 +131,7 @@ internal static class CrashCases
         await bench.CrashAsync();
         CaseContext.Require(
             (await subject.ObserveAsync()).Running == 0,
-            "the work still runs after the crash. End it in DetachAsync, or add ConformanceFeatures.Adoption to the target"
+            "the work is still running after the crash. Stop it in DetachAsync, or add ConformanceFeatures.Adoption to the target"
         );
         await subject.ExpectAsync("wait", CallEndKind.Exited | CallEndKind.Fatal);
     }

@@ -18,18 +18,18 @@ internal static class EndCases
             cases.Add(
                 code <= 1 ? ConformanceFeatures.Ends : Exits,
                 $"Exit_{code}_IsReported",
-                $"If work ends with exit code {code}, each wait reports this code. The work is not started again.",
+                $"If work exits with code {code}, every wait reports that code. The work is not restarted.",
                 bench => ExitAsync(bench, code)
             );
         }
 
-        cases.Add(ConformanceFeatures.Ends, "Exit_WhileWaiting_EndsTheWait", "A pending wait ends when the work ends.", async bench =>
+        cases.Add(ConformanceFeatures.Ends, "Exit_WhileWaiting_EndsTheWait", "A pending wait completes when the work exits.", async bench =>
             await ExitAsync(bench, 1, waitFirst: true)
         );
-        cases.Add("Wait_WhileWorkRuns_StaysPending", "A wait does not end while the work runs.", PendingAsync);
+        cases.Add("Wait_WhileWorkRuns_StaysPending", "A wait does not complete while the work is running.", PendingAsync);
         cases.Add(
             "Prepare_InvalidTask_FailsPermanently",
-            "Prepare rejects a task that cannot run. The error has one line and contains the reason.",
+            "Prepare rejects a task that cannot run, with a single-line error that contains the reason.",
             ImpossibleAsync
         );
         cases.Add("Tasks_InParallel_AreIndependent", "Stopping one task does not stop other tasks.", SideBySideAsync);
@@ -45,13 +45,14 @@ internal static class EndCases
             "Terminate does not wait for the grace period.",
             bench => ForceAsync(bench, "terminate")
         );
-        cases.Add(ConformanceFeatures.Kill, "Remove_WorkIgnoresStop_IsKilledImmediately", "Remove ends work that still runs.", bench =>
+        cases.Add(ConformanceFeatures.Kill, "Remove_WorkIgnoresStop_IsKilledImmediately",
+            "Remove stops work that is still running.", bench =>
             ForceAsync(bench, "remove")
         );
         cases.Add(
             ConformanceFeatures.Limits,
             "Limit_MoreMemoryThanAllowed_EndsTheWork",
-            "Work that exceeds its memory limit ends with an exit code other than 0.",
+            "Work that exceeds its memory limit exits with a nonzero code.",
             LimitAsync
         );
     }
@@ -63,7 +64,7 @@ internal static class EndCases
         await subject.StartAsync();
         if (!waitFirst)
         {
-            await bench.EventuallyAsync("the work has ended", async () =>
+            await bench.EventuallyAsync("the work has exited", async () =>
                 (await subject.ObserveAsync()) is { Running: 0, Starts: null or 1 }
             );
         }
@@ -78,7 +79,7 @@ internal static class EndCases
         await subject.ShutdownAsync();
         await subject.TerminateAsync();
         await subject.ExpectExitAsync(code);
-        await subject.ExpectStoppedAsync("its end");
+        await subject.ExpectStoppedAsync("its exit");
         WorkObservation seen = await subject.ObserveAsync();
         CaseContext.Require(seen.Starts is null or 1, $"the work was started {seen.Starts} times, but expected once");
         if (bench.Has(Exits) && subject.Controller is IContainerStatusSource source)
@@ -114,7 +115,7 @@ internal static class EndCases
             string message = end.Error!.Message;
             CaseContext.Require(
                 message.Trim().Length > 0 && !message.Contains('\n', StringComparison.Ordinal),
-                $"the error is empty or has several lines: '{message}'"
+                $"the error is empty or spans multiple lines: '{message}'"
             );
         }
 

@@ -26,25 +26,27 @@ internal static class LogCases
 
     public static void AddTo(CaseList cases)
     {
-        cases.Add(Logs, "Logs_RunningWork_AreComplete", "The lines of running work can be read, each with its stream.", RunningAsync);
+        cases.Add(Logs, "Logs_RunningWork_AreComplete",
+            "Log lines from running work can be read, each tagged with its stream.", RunningAsync);
         cases.Add(
             Exits,
             "Logs_AfterTheEnd_AreComplete",
-            "After the work has ended, every read returns all lines, including the last one.",
+            "After the work exits, every read returns all lines, including the last one.",
             EndedAsync
         );
-        cases.Add(Exits, "Logs_ManyLines_KeepTheirOrder", $"{Many} lines arrive in the order of writing, each exactly once.", ManyAsync);
+        cases.Add(Exits, "Logs_ManyLines_KeepTheirOrder",
+            $"{Many} lines arrive in the order they were written, each exactly once.", ManyAsync);
         cases.Add(Exits, "Logs_Tail_ReturnsLastLines", "A tail of n, written as -(n+1), returns the last n lines.", TailAsync);
-        cases.Add(Exits, "Logs_Streams_AreSeparate", "A read of one stream returns only lines of this stream.", StreamsAsync);
+        cases.Add(Exits, "Logs_Streams_AreSeparate", "Reading one stream returns only that stream's lines.", StreamsAsync);
         cases.Add(Exits, "Logs_Since_SkipsOlderLines", "A read with a start time skips older lines.", SinceAsync);
-        cases.Add(Exits, "Logs_Follow_EndsWithTheWork", "Following returns every line and ends when the work ends.", FollowExitAsync);
+        cases.Add(Exits, "Logs_Follow_EndsWithTheWork", "Following returns every line and completes when the work exits.", FollowExitAsync);
         cases.Add(
             Logs,
             "Logs_FollowRunningWork_ContinuesUntilCancelled",
-            "Following running work continues until it is cancelled.",
+            "Following running work continues until it is canceled.",
             FollowAsync
         );
-        cases.Add(Adoption, "Logs_AfterCrash_AreNotDuplicated", "After a crash of the agent, each line exists exactly once.", CrashAsync);
+        cases.Add(Adoption, "Logs_AfterCrash_AreNotDuplicated", "After an agent crash, each line appears exactly once.", CrashAsync);
     }
 
     private static async Task RunningAsync(CaseContext bench)
@@ -66,7 +68,7 @@ internal static class LogCases
         foreach (LogStream stream in new[] { LogStream.Stdout, LogStream.Stderr })
         {
             DateTimeOffset[] times = [.. lines.Where(l => l.Stream == stream).Select(static l => l.Timestamp)];
-            CaseContext.Require(times.SequenceEqual(times.Order()), $"the timestamps of the lines of {stream} are not in order");
+            CaseContext.Require(times.SequenceEqual(times.Order()), $"the timestamps of the {stream} lines are out of order");
         }
     }
 
@@ -118,7 +120,7 @@ internal static class LogCases
         Task<List<string>> follow = ReadAsync(bench, subject, new LogSubscriptionOptions { Follow = true });
         await subject.StartAsync();
         await subject.ExpectExitAsync(0);
-        await bench.ExpectSuccessAsync("following the logs of work that has ended", follow);
+        await bench.ExpectSuccessAsync("following the logs of exited work", follow);
         ExpectLines(Lines, await follow);
     }
 
@@ -142,10 +144,10 @@ internal static class LogCases
         );
         await bench.ExpectSuccessAsync("following the logs of running work", all.Task);
         await bench.WaitShortlyAsync();
-        CaseContext.Require(!follow.IsCompleted, "following the logs has ended, but the work still runs");
+        CaseContext.Require(!follow.IsCompleted, "following the logs completed, but the work is still running");
         cancel.Cancel();
-        await bench.EndAsync("following the logs after its cancellation", follow);
-        CaseContext.Require(CallEnd.Of(follow), CallEndKind.Cancelled | CallEndKind.Succeeded, "following the logs after its cancellation");
+        await bench.EndAsync("following the logs after cancellation", follow);
+        CaseContext.Require(CallEnd.Of(follow), CallEndKind.Cancelled | CallEndKind.Succeeded, "following the logs after cancellation");
         ExpectLines(Lines, seen);
         await subject.ExpectRunningAsync();
     }
@@ -218,7 +220,7 @@ internal static class LogCases
 
     private static ITaskLogSource Source(TestedTask subject) =>
         subject.Controller as ITaskLogSource
-        ?? throw new ConformanceException("the target has the feature Logs, but its controllers do not implement ITaskLogSource");
+        ?? throw new ConformanceException("the target declares the Logs feature, but its controllers do not implement ITaskLogSource");
 
     private static string Text(TaskLogLine line) => $"{line.Stream} {Encoding.UTF8.GetString(line.Data.Span).TrimEnd('\r', '\n')}";
 

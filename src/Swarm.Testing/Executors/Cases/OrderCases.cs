@@ -14,7 +14,7 @@ internal static class OrderCases
             CallerAction[] walk = walks[at];
             cases.Add(
                 string.Create(CultureInfo.InvariantCulture, $"Order_{at + 1:00}"),
-                $"The calls end as the contract requires: {string.Join(", ", walk.Select(ActionSequence.Name))}.",
+                $"The calls complete as the contract requires: {string.Join(", ", walk.Select(ActionSequence.Name))}.",
                 bench => new ActionSequence(bench).RunAsync(walk)
             );
         }

@@ -18,25 +18,25 @@ internal static class StatusCases
         cases.Add(
             Ports,
             "Ports_RunningWork_AreReported",
-            "The controller reports the port on which the work listens, with the port of the node.",
+            "The controller reports the port the work listens on, along with the node's port.",
             bench => PortAsync(bench, false)
         );
         cases.Add(
             Ports | ConformanceFeatures.Adoption,
             "Ports_AfterCrash_AreReported",
-            "After a crash of the agent, the controller still reports the port.",
+            "After an agent crash, the controller still reports the port.",
             bench => PortAsync(bench, true)
         );
-        cases.Add(Ports, "Ports_WorkWithoutPorts_AreEmpty", "Work that listens on no port has an empty port status.", NoPortAsync);
+        cases.Add(Ports, "Ports_WorkWithoutPorts_AreEmpty", "Work that does not listen on a port has an empty port status.", NoPortAsync);
         cases.Add(
             "ContainerStatus_BeforeStart_IsNull",
-            "The container status is null before the work starts, and not null while the work runs.",
+            "The container status is null before the work starts and non-null while it is running.",
             StatusAsync
         );
         cases.Add(
             ConformanceFeatures.Secrets,
             "Secret_Missing_PrepareFailsTemporarily",
-            "Prepare fails temporarily while a secret is missing, and succeeds after the secret arrives.",
+            "Prepare fails with a transient error while a secret is missing, and succeeds after the secret arrives.",
             SecretAsync
         );
     }
@@ -56,7 +56,8 @@ internal static class StatusCases
     {
         IPortStatusSource source =
             subject.Controller as IPortStatusSource
-            ?? throw new ConformanceException("the target has the feature Ports, but its controllers do not implement IPortStatusSource");
+            ?? throw new ConformanceException(
+                "the target declares the Ports feature, but its controllers do not implement IPortStatusSource");
         PortStatus? status = null;
         await bench.EventuallyAsync("a port is reported", async () =>
         {
@@ -65,7 +66,7 @@ internal static class StatusCases
         });
         CaseContext.Require(
             status!.Ports is [{ TargetPort: Port, PublishedPort: >= 1 and <= 65535 }],
-            $"the work listens on port {Port}, but its port status is {status}"
+            $"the work is listening on port {Port}, but its port status is {status}"
         );
     }
 
@@ -75,7 +76,7 @@ internal static class StatusCases
         await subject.ExpectRunningAsync();
         await bench.WaitShortlyAsync();
         PortStatus? status = subject.Controller is IPortStatusSource source ? await source.GetPortStatusAsync(bench.Cancellation) : null;
-        CaseContext.Require(status is null or { Ports.Count: 0 }, $"the work listens on no port, but its port status is {status}");
+        CaseContext.Require(status is null or { Ports.Count: 0 }, $"the work is not listening on a port, but its port status is {status}");
     }
 
     private static async Task StatusAsync(CaseContext bench)

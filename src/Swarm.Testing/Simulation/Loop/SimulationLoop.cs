@@ -132,7 +132,8 @@ public sealed class SimulationLoop
         Task<T> task = mailbox.RunAsync(work);
         if (!RunUntil(() => task.IsCompleted, limit))
         {
-            throw new TimeoutException($"The work in mailbox '{mailbox.Name}' did not end within {limit} of simulated time (seed {Seed}).");
+            throw new TimeoutException(
+                $"The work in mailbox '{mailbox.Name}' did not complete within {limit} of simulated time (seed {Seed}).");
         }
 
         return task.GetAwaiter().GetResult();

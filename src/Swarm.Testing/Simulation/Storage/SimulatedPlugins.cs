@@ -10,7 +10,7 @@ namespace Swarm.Testing;
 /// <param name="zone">The node's zone, or an empty string for none.</param>
 internal sealed class SimulatedPlugins(SimulatedStorage storage, string node, string zone) : CallInvoker, IVolumePlugins
 {
-    private const string OnlyUnary = "Storage plugins have only calls with one request and one response.";
+    private const string OnlyUnary = "Storage plugins support only unary calls.";
 
     public IReadOnlyList<string> Names { get; } = [SimulatedStorage.PluginName];
 

@@ -270,7 +270,7 @@ public sealed class AgentExecTests
         FakeExecCall call = Connect("t1", "sh");
 
         _world.Until(() => call.Messages.Count == 1, "the response");
-        Assert.Contains("does not allow programs", call.Result?.Message, StringComparison.Ordinal);
+        Assert.Contains("does not allow exec", call.Result?.Message, StringComparison.Ordinal);
     }
 
     private (FakeExecCall Call, FakeExec Exec) StartExec()

@@ -96,7 +96,10 @@ public sealed class MetricsEndpointTests
         var service = new ScaledService { MetricsEndpoint = $"http://{server.LocalEndpoint}/m", Metrics = { "jobs", "calls_total" } };
 
         Assert.Equal(["3"], await MeasureAsync("200 OK", "jobs 3\ncalls_total 100\n"));
-        Assert.Equal([$"the page {service.MetricsEndpoint} does not contain it", "8"], await MeasureAsync("200 OK", "calls_total 140\n"));
+        Assert.Equal(
+            [$"metrics endpoint {service.MetricsEndpoint} does not expose this metric", "8"],
+            await MeasureAsync("200 OK", "calls_total 140\n")
+        );
         Assert.Equal(["3", "-1"], await MeasureAsync("200 OK", "jobs 3\ncalls_total -1\n"));
         Assert.All(await MeasureAsync("503 Busy", "jobs 0\n"), static error => Assert.Contains("503 (Busy)", error));
 

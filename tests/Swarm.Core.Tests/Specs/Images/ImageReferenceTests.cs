@@ -39,7 +39,7 @@ public class ImageReferenceTests
     [InlineData(".x/b", "not a valid registry")]
     [InlineData("a@sha256:12", "not a valid digest")]
     [InlineData("a@md5:" + Hex, "not a valid digest")]
-    [InlineData(Hex, "it is an image id")]
+    [InlineData(Hex, "it is an image ID")]
     public void FindProblem_BadReference_SaysWhatIsWrong(string text, string why) =>
         Assert.Contains(why, ImageReference.FindProblem(text), StringComparison.Ordinal);
 

@@ -23,7 +23,7 @@ public sealed class FirstStartMachineTests
         machine.EndRound([new PeerReply("a:1", new FirstStartMachine("id-a", "a:1", peers).State)]);
 
         Assert.StartsWith(
-            "a:1 creates the cluster",
+            "a:1 is creating the cluster",
             Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason,
             StringComparison.Ordinal
         );
@@ -46,7 +46,7 @@ public sealed class FirstStartMachineTests
     [Fact]
     public void Node_AnotherPeerRespondsAtAnOldAddress_SaysSo() =>
         Assert.Contains(
-            "b: the node c responds at this address",
+            "b: node c responded at this address",
             Assert.IsType<FirstStartStep.Wait>(Round(new FirstStartMachine("own", "a", []), Empty("c", id: "1", creator: ""))).Reason,
             StringComparison.Ordinal
         );

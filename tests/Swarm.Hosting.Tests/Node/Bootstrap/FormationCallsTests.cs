@@ -26,9 +26,9 @@ public sealed class FormationCallsTests
     }
 
     [Theory]
-    [InlineData("relays with its own root", "another secret", 1)]
+    [InlineData("relays with its own root", "different secret", 1)]
     [InlineData("relays with the real root", "trust", 0)]
-    [InlineData("returns the proof of the caller", "another secret", 1)]
+    [InlineData("returns the proof of the caller", "different secret", 1)]
     public async Task ManInTheMiddle_IsRejected_AndReceivesNoToken(string attack, string problem, int proofs)
     {
         await using IAsyncDisposable real = _host.Listen(

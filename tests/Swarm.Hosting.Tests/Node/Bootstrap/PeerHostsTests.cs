@@ -83,7 +83,7 @@ public sealed class PeerHostsTests : IDisposable
             Task started = alone.StartAsync(cancel);
             await WaitAsync("the manager logs the option", () =>
                 _log.Lines.Any(static l =>
-                    l.StartsWith("Warning: The cluster has no leader", StringComparison.Ordinal) && NamesTheOption(l)
+                    l.StartsWith("Warning: The cluster has had no leader", StringComparison.Ordinal) && NamesTheOption(l)
                 )
             );
             await WaitAsync("the health check of an empty node names the option", () =>

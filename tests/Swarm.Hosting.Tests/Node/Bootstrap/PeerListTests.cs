@@ -18,7 +18,7 @@ public sealed class PeerListTests
     [InlineData("a b:port", PeersTests.Secret, "", "'b:port' is not an address of the form HOST:PORT (SwarmNodeOptions.Peers)")]
     [InlineData("a b", null, "", "openssl rand -hex 32")]
     [InlineData("a b", "only 31 characters, one missing", "", "at least 32 characters")]
-    [InlineData("a b", PeersTests.Secret, "a:4242", "Peers replaces JoinAddress")]
+    [InlineData("a b", PeersTests.Secret, "a:4242", "Peers cannot be combined with JoinAddress")]
     public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinAddress, string words)
     {
         var options = new SwarmNodeOptions
@@ -68,7 +68,7 @@ public sealed class PeerListTests
             Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(Defaults, "this-host", TestContext.Current.CancellationToken)
         );
 
-        Assert.Contains("set Addresses.Listen to the IP address and the port of its entry", e.Message, StringComparison.Ordinal);
+        Assert.Contains("set Addresses.Listen to the IP address and port of its entry", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -64,8 +64,8 @@ public sealed class PeersTests : IDisposable
         });
 
     [Theory]
-    [InlineData(OtherSecret, 2, "10.0.0.2:4242: it has another secret")]
-    [InlineData(Secret, 3, "10.0.0.2:4242: it has other peers (10.0.0.1:4242, 10.0.0.2:4242, 10.0.0.3:4242)")]
+    [InlineData(OtherSecret, 2, "10.0.0.2:4242: it has a different secret")]
+    [InlineData(Secret, 3, "10.0.0.2:4242: it has a different peer list (10.0.0.1:4242, 10.0.0.2:4242, 10.0.0.3:4242)")]
     public void Peer_WithOtherOptions_IsNamed_AndJoinsAfterTheCorrection(string secret, int peers, string reason) =>
         _world.Run(async () =>
         {
@@ -74,7 +74,7 @@ public sealed class PeersTests : IDisposable
             SwarmNode wrong = Start(2, Peers(peers), directory, secret);
 
             await WaitsAsync(first, reason);
-            await _world.WaitForLineAsync("Warning: the node cannot enter its cluster, and tries again: missing peers: 10.0.0.2:4242.");
+            await _world.WaitForLineAsync("Warning: the node cannot join its cluster and will retry: missing peers: 10.0.0.2:4242.");
             await wrong.StopAsync();
 
             await OneClusterAsync(first, Start(2, Peers(2), directory));
@@ -91,13 +91,13 @@ public sealed class PeersTests : IDisposable
             await OneClusterAsync(first, second);
 
             SwarmNode other = Start(3, Peers(3), configure: static options => options.Cluster.Name = "staging");
-            await WaitsAsync(other, "10.0.0.1:4242: it has another secret, or another cluster name");
+            await WaitsAsync(other, "10.0.0.1:4242: it has a different secret or cluster name");
             await other.StopAsync();
             other = Start(3, Peers(3), configure: static options =>
                 (options.Cluster.Name, options.Cluster.PreviousSecret) = ("staging", Secret)
             );
 
-            await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "another cluster name"));
+            await (joins ? OneClusterAsync(first, other) : WaitsAsync(other, "different secret or cluster name"));
         });
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class PeersTests : IDisposable
             await WaitsAsync(first, "the DNS name app has no address");
             _world.Dns = [IPAddress.Parse("10.0.0.2"), IPAddress.Parse("10.0.0.1")];
             SwarmNode second = Start(2, ["app"]);
-            await WaitsAsync(first, "a new cluster needs 3 addresses of the DNS name app, but it has 2");
+            await WaitsAsync(first, "a new cluster needs 3 addresses for the DNS name app, but it has 2");
 
             _world.Dns = [.. _world.Dns, IPAddress.Parse("10.0.0.3")];
 
@@ -135,7 +135,7 @@ public sealed class PeersTests : IDisposable
         _world.Run(async () =>
         {
             SwarmNode[] workers = [Start(8, Peers(2), configure: NoVote), Start(9, Peers(2), configure: NoVote)];
-            await WaitsAsync(workers[0], "this node cannot vote, and waits for a cluster");
+            await WaitsAsync(workers[0], "this node cannot vote and is waiting for a cluster");
             SwarmNode first = Start(1, Peers(2));
             await OneClusterAsync([first, Start(2, Peers(2)), .. workers]);
 
@@ -166,7 +166,7 @@ public sealed class PeersTests : IDisposable
             await HasSessionAsync(again);
 
             Assert.Contains(
-                "although Cluster.CanVote is false",
+                "even though Cluster.CanVote is false",
                 SwarmNodeHealthCheck.Check(again.Status, default).Description,
                 StringComparison.Ordinal
             );
@@ -304,7 +304,7 @@ public sealed class PeersTests : IDisposable
 
             Task<string> probe = new NodeProbes(worker, lifetime).FindReadinessProblemAsync(TestContext.Current.CancellationToken);
 
-            Assert.StartsWith("the list of nodes cannot be read", await probe, StringComparison.Ordinal);
+            Assert.StartsWith("failed to list nodes", await probe, StringComparison.Ordinal);
         });
 
     [Fact]
@@ -365,8 +365,8 @@ public sealed class PeersTests : IDisposable
             SwarmNode second = Start(2, Peers(2));
             _world.Machines[1].ClockOffset = TimeSpan.FromHours(-1);
 
-            await WaitsAsync(first, "its clock differs from this clock by ");
-            await WaitsAsync(second, "its clock differs from this clock by ");
+            await WaitsAsync(first, "its clock differs from the local clock by ");
+            await WaitsAsync(second, "its clock differs from the local clock by ");
         });
 
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];

@@ -49,7 +49,7 @@ public sealed class CertificateRecoveryTests : IDisposable
             await _world.JoinAsync(machineB, manager, machineA, NodeRole.Worker);
 
             await _world.WaitUntilAsync("the worker waits", () =>
-                _world.Log.Any(static l => l.Contains("already old", StringComparison.Ordinal))
+                _world.Log.Any(static l => l.Contains("already due for renewal", StringComparison.Ordinal))
             );
         });
 
@@ -177,7 +177,7 @@ public sealed class CertificateRecoveryTests : IDisposable
                 )
             );
 
-            Assert.Contains("it must be self-signed", e.Message, StringComparison.Ordinal);
+            Assert.Contains("it must be a well-formed, self-signed certificate", e.Message, StringComparison.Ordinal);
         });
 
     private static IEnumerable<Node> GetState(SwarmNode manager) => manager.Manager!.Writer.Committed.All<Node>();

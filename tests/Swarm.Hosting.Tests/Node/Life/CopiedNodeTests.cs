@@ -31,7 +31,7 @@ public sealed class CopiedNodeTests : IDisposable
             await _world.WaitUntilAsync("the copy has stopped", () => copy.Status.State == SwarmNodeState.Failed);
             Assert.Contains("this state directory is a copy", copy.Status.StateReason, StringComparison.Ordinal);
             await _world.WaitUntilAsync("the original is READY again", IsReady);
-            Assert.Contains(_world.Log, static line => line.Contains("Two machines run as node b", StringComparison.Ordinal));
+            Assert.Contains(_world.Log, static line => line.Contains("Two machines are running as node b", StringComparison.Ordinal));
 
             bool IsReady() =>
                 original.Status.IsReady

@@ -37,15 +37,15 @@ public sealed class DamagedManagerTests : IDisposable
         _world.Start(behind);
         _world.RunFor(30);
         Assert.False(behind.Node.Status.HasLeader);
-        Assert.Contains("the log of this manager was damaged", damaged.Health.Description, StringComparison.Ordinal);
-        Assert.Contains("The log of host-2 (10.0.0.2:4242) was damaged", behind.Health.Description, StringComparison.Ordinal);
+        Assert.Contains("this manager's log was corrupt", damaged.Health.Description, StringComparison.Ordinal);
+        Assert.Contains("The log of host-2 (10.0.0.2:4242) is corrupt", behind.Health.Description, StringComparison.Ordinal);
 
         _world.Start(intact);
         UntilHealthy();
         _world.Kill(intact);
         _world.RunFor(10);
         Assert.Equal(20, _world.Call(1, static c => c.Mails.ListAsync(new() { State = JobState.Waiting })).Count);
-        Assert.Equal((1, 1), (_world.Logged("The old files are in"), _world.Logged("has received the log again, and can vote")));
+        Assert.Equal((1, 1), (_world.Logged("The old files are in"), _world.Logged("log has been repaired, and it can vote again")));
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class DamagedManagerTests : IDisposable
 
         Assert.Contains("start once with --force-new-cluster", error?.Message, StringComparison.Ordinal);
         UntilHealthy();
-        Assert.Equal(1, _world.Logged("The writes from there on are lost"));
+        Assert.Equal(1, _world.Logged("All writes from that point on were lost"));
         Assert.NotEmpty(host.Directory.Disk.List("/state/old-logs/1/raft"));
     }
 
@@ -143,7 +143,7 @@ public sealed class DamagedManagerTests : IDisposable
         _world.RunFor(10);
 
         _world.Start(intact);
-        _world.Until(() => _world.Logged("keeps its log in") == 1);
+        _world.Until(() => _world.Logged("is keeping its log in") == 1);
         _world.RunFor(5);
 
         var old = new ManagerStateDirectory("/state/old-logs/1", intact.Directory.Disk);
@@ -196,8 +196,8 @@ public sealed class DamagedManagerTests : IDisposable
         _world.RunFor(11 * 60);
 
         Assert.Equal([wrong], _world.Machines.Where(static host => host.Health.Status != HealthStatus.Healthy));
-        Assert.StartsWith("the state of this manager differs from that of host-", wrong.Health.Description, StringComparison.Ordinal);
-        Assert.Equal(1, _world.Logged("the state of this manager differs"));
+        Assert.StartsWith("this manager's state differs from that of host-", wrong.Health.Description, StringComparison.Ordinal);
+        Assert.Equal(1, _world.Logged("this manager's state differs"));
     }
 
     [Fact]
@@ -207,7 +207,7 @@ public sealed class DamagedManagerTests : IDisposable
         stalled.Host.Load.DiskDelay = TimeSpan.FromMinutes(4);
         _world.Enqueue("a");
 
-        _world.Until(() => stalled.Health.Description!.Contains("no longer follows the log", StringComparison.Ordinal));
+        _world.Until(() => stalled.Health.Description!.Contains("has stopped following the log", StringComparison.Ordinal));
         Assert.Equal(HealthStatus.Unhealthy, stalled.Health.Status);
 
         stalled.Host.Load.Reset();

@@ -22,8 +22,8 @@ public sealed class KeptManagersTests
             cluster.Settle(TimeSpan.Zero);
         }
 
-        Assert.Equal(2, Count(cluster, "becomes a manager: the cluster has"));
-        Assert.Equal(0, Count(cluster, "becomes a worker:"));
+        Assert.Equal(2, Count(cluster, ") to manager: the cluster has"));
+        Assert.Equal(0, Count(cluster, ") to worker:"));
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class KeptManagersTests
         cluster.Kill(cluster.FindLeader()!);
         cluster.RunFor(TimeSpan.FromMinutes(1));
         cluster.Settle(TimeSpan.Zero);
-        Assert.Equal(2, Count(cluster, "becomes a manager:"));
+        Assert.Equal(2, Count(cluster, ") to manager:"));
 
         SimulatedNode lost = cluster.FindLeader()!;
         cluster.Kill(lost);
@@ -46,8 +46,8 @@ public sealed class KeptManagersTests
         lost.Role = NodeRole.Worker;
         spare.Role = NodeRole.Manager;
         cluster.Settle(TimeSpan.FromSeconds(10));
-        Assert.Equal(1, Count(cluster, "becomes a worker:"));
-        Assert.Contains($"({lost.Name}) becomes a worker: it was not reachable for 5m", cluster.History, StringComparison.Ordinal);
+        Assert.Equal(1, Count(cluster, ") to worker:"));
+        Assert.Contains($"({lost.Name}) to worker: it has been unreachable for at least 5m", cluster.History, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class KeptManagersTests
         node.Role = NodeRole.Manager;
         cluster.Settle(TimeSpan.Zero);
         Assert.True(cluster.FindLeader()!.Node.Manager!.IsBlacklisted(former));
-        Assert.Equal(1, Count(cluster, $"was removed: its machine has joined again as node {node.Id}"));
+        Assert.Equal(1, Count(cluster, $"was removed: its machine has rejoined as node {node.Id}"));
     }
 
     [Fact]
@@ -80,8 +80,8 @@ public sealed class KeptManagersTests
         cluster.Start();
         cluster.Settle(TimeSpan.FromSeconds(30));
 
-        Assert.Equal(0, Count(cluster, "becomes a manager:"));
-        Assert.Equal(1, Count(cluster, "enough for 1 of 3 managers"));
+        Assert.Equal(0, Count(cluster, ") to manager:"));
+        Assert.Equal(1, Count(cluster, "enough nodes for 1 of 3 managers"));
     }
 
     // Afterwards, Settle expects the roles that the leader has selected.

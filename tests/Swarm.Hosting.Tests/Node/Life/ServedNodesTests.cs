@@ -7,7 +7,7 @@ namespace Swarm.Hosting.Tests.Life;
 /// <summary>Each of three managers serves its own nodes.</summary>
 public sealed class ServedNodesTests
 {
-    private const string Opened = " is open with manager ";
+    private const string Opened = " opened with manager ";
 
     [Theory]
     [Slow(KeepFirstRow = true)]

@@ -23,7 +23,7 @@ public sealed class SessionLogTests
 
             string[] warnings = [.. world.Log.Where(static l => l.Contains("Warning: ", StringComparison.Ordinal))];
             Assert.All(warnings, static l => Assert.Contains("Warning: no session with a manager", l, StringComparison.Ordinal));
-            Assert.All(warnings, static l => Assert.EndsWith("(the node tries again automatically)", l, StringComparison.Ordinal));
+            Assert.All(warnings, static l => Assert.EndsWith("(the node retries automatically)", l, StringComparison.Ordinal));
 
             int Attempts() => world.Logged("Warning: no session with a manager");
         });
@@ -43,7 +43,7 @@ public sealed class SessionLogTests
 
             await world.StartAsync(worker, NodeWorld.WorkerOf(manager));
 
-            await world.WaitForLineAsync("node other was removed from swarm (the node tries again automatically)");
+            await world.WaitForLineAsync("node other was removed from swarm (the node retries automatically)");
         });
     }
 }

@@ -40,7 +40,7 @@ public sealed class SingleHostStateTests : IDisposable
         Start(options => options.Storage.IsEphemeral = isEphemeral);
 
         Assert.Equal(expected, _host.Health.Status);
-        Assert.Equal(1, _world.Logged("with the state directory /state"));
+        Assert.Equal(1, _world.Logged("with state directory /state"));
         Assert.Equal(expected == HealthStatus.Degraded ? 1 : 0, _world.Logged("/state is not on a volume, so all jobs"));
         Assert.Empty(_world.Call(0, static c => c.Services.GetRequiredService<NodeProbes>().FindReadinessProblemAsync(default)));
     }

@@ -100,7 +100,7 @@ public sealed class SwarmNodeLifeTests : IDisposable
             string warning = Assert.Single(_world.Log, static l =>
                 l.Contains("the certificate of node worker expired at 2026-04-01", StringComparison.Ordinal)
             );
-            Assert.Contains("join again", warning, StringComparison.Ordinal);
+            Assert.Contains("rejoin", warning, StringComparison.Ordinal);
         });
 
     [Fact]

@@ -110,7 +110,7 @@ public sealed class LocalCallTests : IDisposable
 
             RpcException e = await Assert.ThrowsAsync<RpcException>(() => CreateAsync(node, request, CreateConfigResponse.Parser));
 
-            string text = $"the message has {request.ToByteArray().Length} bytes, but the limit is {SwarmDefaults.MaxMessageSize}";
+            string text = $"the message is {request.ToByteArray().Length} bytes, but the limit is {SwarmDefaults.MaxMessageSize}";
             Assert.Equal((StatusCode.ResourceExhausted, text), (e.StatusCode, e.Status.Detail));
         });
 

@@ -59,7 +59,7 @@ public sealed class ManagerFailureTests : IDisposable
             await _world.WaitUntilAsync("it has the entry again, and is healthy", () =>
                 HasLabel(node, leader, "lost") && node.Status is { HasLeader: true, ManagerProblem: "" }
             );
-            Assert.Contains(_world.Log, static l => l.Contains("Error: The log of this manager cannot be used", StringComparison.Ordinal));
+            Assert.Contains(_world.Log, static l => l.Contains("Error: This manager's log is unusable", StringComparison.Ordinal));
         });
 
     private static Task LabelAsync(SwarmNode node, string label) =>

@@ -190,7 +190,7 @@ public sealed class ManagerLifeTests : IDisposable
             Assert.All(nodes[1..], n =>
                 Assert.Equal("yes", n.Manager!.Writer.Committed.Get<Node>(nodes[1].NodeId)!.Spec.Annotations.Labels["since"])
             );
-            Assert.DoesNotContain(_world.Log, l => l.Contains("was removed from the managers", StringComparison.Ordinal));
+            Assert.DoesNotContain(_world.Log, l => l.Contains("was removed from the cluster's set of managers", StringComparison.Ordinal));
         });
 
     [Theory]
@@ -381,15 +381,15 @@ public sealed class ManagerLifeTests : IDisposable
 
             await _world.WaitUntilAsync("it warns", () =>
                 Said(
-                    "Warning: The cluster has no leader since",
+                    "Warning: The cluster has had no leader since",
                     machines[1].Endpoint,
                     machines[2].Endpoint,
-                    "1 of 3 managers are reachable, at least 2 are required"
+                    "1 of 3 managers are reachable, but at least 2 are required"
                 )
             );
 
             await _world.StartAsync(machines[1]);
-            await _world.WaitUntilAsync("it says so", () => Said("Enough managers are reachable again"));
+            await _world.WaitUntilAsync("it says so", () => Said("A quorum of managers is reachable again"));
 
             bool Said(params string[] words) => _world.Log.Any(l => words.All(w => l.Contains(w, StringComparison.Ordinal)));
         });
@@ -465,7 +465,7 @@ public sealed class ManagerLifeTests : IDisposable
             Assert.Contains("swarmd leave", said, StringComparison.Ordinal);
             Assert.Equal(
                 "",
-                string.Join('\n', _world.Log.Where(static l => l.Contains("The cluster has no leader since", StringComparison.Ordinal)))
+                string.Join('\n', _world.Log.Where(static l => l.Contains("The cluster has had no leader since", StringComparison.Ordinal)))
             );
             await back.LeaveAsync(cancellationToken: TestContext.Current.CancellationToken);
             SwarmNode fresh = await _world.JoinAsync(machines[1], nodes[0], machines[0], NodeRole.Manager);

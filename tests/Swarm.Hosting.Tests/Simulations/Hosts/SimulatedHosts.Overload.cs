@@ -38,7 +38,7 @@ internal sealed partial class SimulatedHosts
         switch (fault.Kind)
         {
             case HostFaultKind.BlockAllPools:
-                RequireCalm(static m => m.Host.Load.BlockPool(Minute), "the application blocks its threads");
+                RequireCalm(static m => m.Host.Load.BlockPool(Minute), "application code is blocking its threads");
                 break;
             case HostFaultKind.SlowAllDisks:
                 RequireCalm(static m => m.Host.Load.DiskDelay = SlowWrite, problem: null);

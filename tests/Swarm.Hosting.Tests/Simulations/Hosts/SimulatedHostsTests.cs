@@ -29,7 +29,7 @@ public sealed class SimulatedHostsTests
     public void Managers_GetOtherAddressesWhileTheyRun_FindEachOther() =>
         Run(
             ThreeHosts,
-            "this machine has another address",
+            "this machine's address has changed. The node",
             new HostFault(HostFaultKind.ChangeAddress, 0),
             new HostFault(HostFaultKind.ChangeAddress, 1)
         );
@@ -51,7 +51,7 @@ public sealed class SimulatedHostsTests
 
         Assert.Null(result.Error);
         Assert.Contains(
-            "cannot check whether this machine has another address. It tries again: no file descriptors",
+            "failed to check whether this machine's address has changed. Retrying: no file descriptors",
             result.History,
             StringComparison.Ordinal
         );
@@ -61,20 +61,20 @@ public sealed class SimulatedHostsTests
     public void Manager_StartsWithAnOlderDirectory_RepairsItsLog() =>
         Run(
             ThreeHosts,
-            "This manager has received the log again",
+            "This manager's log has been repaired",
             new HostFault(HostFaultKind.RestoreOlderDirectory, 2, Length: TimeSpan.FromMinutes(1))
         );
 
     [Fact]
     public void Manager_ReturnsAfterItWasReplaced_JoinsAgain() =>
-        Run(ThreeHosts, "was removed from the cluster while it was off", new HostFault(HostFaultKind.RestoreReplacedDirectory, 2));
+        Run(ThreeHosts, "was removed from the cluster while it was offline", new HostFault(HostFaultKind.RestoreReplacedDirectory, 2));
 
     [Fact]
     public void CopyOfAManager_NeverVotes_AndJoinsAsANewNode()
     {
         string history = Run(ThreeHosts, "this state directory is a copy", new HostFault(HostFaultKind.CopyOtherDirectory, 2, Other: 1));
 
-        Assert.DoesNotContain("received the new address", history, StringComparison.Ordinal);
+        Assert.DoesNotContain("received this manager's new address", history, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,9 +87,9 @@ public sealed class SimulatedHostsTests
             new HostFault(HostFaultKind.Isolate, 2, Wait: TimeSpan.FromSeconds(40))
         );
 
-        Assert.Contains("on host-3 must stop, because its node is DOWN", history, StringComparison.Ordinal);
-        Assert.Contains("Node host-3 has returned", history, StringComparison.Ordinal);
-        Assert.Contains("This manager reaches no other manager", history, StringComparison.Ordinal);
+        Assert.Contains("on host-3 because its node is DOWN", history, StringComparison.Ordinal);
+        Assert.Contains("Node host-3 is back online", history, StringComparison.Ordinal);
+        Assert.Contains("This manager cannot reach any other manager", history, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -106,11 +106,11 @@ public sealed class SimulatedHostsTests
         );
 
     [Theory]
-    [InlineData(nameof(HostFaultKind.BlockAllPools), "code of the application blocks its threads")]
+    [InlineData(nameof(HostFaultKind.BlockAllPools), "application code is blocking its threads")]
     [InlineData(nameof(HostFaultKind.KillLeaderOfBlockedPools), "started leading")]
     [InlineData(nameof(HostFaultKind.SlowLeaderDisk), "for the disk")]
     [InlineData(nameof(HostFaultKind.SlowAllDisks), "for the disk")]
-    [InlineData(nameof(HostFaultKind.OutageWithLittleCpu), "this process did not run for")]
+    [InlineData(nameof(HostFaultKind.OutageWithLittleCpu), "this process was paused for")]
     public void Overload_KeepsItsRules_AndTheLogNamesTheCause(string kind, string cause) =>
         Run(ThreeHosts, cause, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
 
@@ -149,7 +149,7 @@ public sealed class SimulatedHostsTests
     public void HostWithABlockedPoolIsCutOff_ItsTokensAreCancelledInTime() =>
         Run(
             ThreeHosts,
-            "after the cancellation of its token, so another host can now run it at the same time. The host is overloaded: work has waited",
+            "after the cancellation of its token, so another host can now run it at the same time. The host is overloaded: work has been waiting",
             new HostFault(HostFaultKind.BlockPool, 1, Length: TimeSpan.FromMinutes(1), Wait: TimeSpan.FromSeconds(5)),
             new HostFault(HostFaultKind.Isolate, 1, Wait: TimeSpan.FromMinutes(1))
         );

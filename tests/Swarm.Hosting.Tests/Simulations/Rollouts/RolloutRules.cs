@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -227,7 +228,7 @@ internal sealed class RolloutRules
         }
 
         // New hosts that have lost their creator agree again by themselves.
-        if (pods.Any(static pod => pod.Health.Description?.Contains("creates the cluster", StringComparison.Ordinal) == true))
+        if (pods.Any(static pod => Regex.IsMatch(pod.Health.Description ?? "", "(is creating|will create) the cluster")))
         {
             return;
         }

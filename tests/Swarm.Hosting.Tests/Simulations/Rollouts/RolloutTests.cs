@@ -222,7 +222,7 @@ public sealed class RolloutTests : IDisposable
         Settle();
 
         Assert.True(_world.WasRecovered);
-        Assert.Equal(3, Platform.History.Split("its stored objects are lost: add them again").Length);
+        Assert.Equal(3, Platform.History.Split("its stored objects are lost and must be recreated").Length);
     }
 
     [Fact]
@@ -234,7 +234,7 @@ public sealed class RolloutTests : IDisposable
         _world.RunFor(TimeSpan.FromMinutes(3));
 
         Assert.Null(_world.Leader);
-        Assert.All(Platform.Pods, static pod => Assert.Contains("start all hosts again", pod.Health.Description, StringComparison.Ordinal));
+        Assert.All(Platform.Pods, static pod => Assert.Contains("restart all hosts", pod.Health.Description, StringComparison.Ordinal));
         Settle();
     }
 
@@ -330,7 +330,7 @@ public sealed class RolloutTests : IDisposable
     [Fact]
     public void FirstStart_APodIsReplacedBeforeTheClusterExists_TheOthersDoNotWaitForever()
     {
-        _world.Until(() => Platform.History.Contains("all peers respond", StringComparison.Ordinal), "the pods agree");
+        _world.Until(() => Platform.History.Contains("all peers have responded", StringComparison.Ordinal), "the pods agree");
 
         Kill(Platform.Pods.MinBy(static pod => $"{pod.Address}:", StringComparer.Ordinal)!);
 
@@ -361,7 +361,7 @@ public sealed class RolloutTests : IDisposable
         _world.RunFor(TimeSpan.FromSeconds(10));
         Assert.Contains("set Cluster.PreviousSecret", Platform.Pods[^1].Health.Description, StringComparison.Ordinal);
         _world.RunFor(TimeSpan.FromMinutes(1));
-        Assert.DoesNotContain("empty directories", Platform.History, StringComparison.Ordinal);
+        Assert.DoesNotContain("empty state directories", Platform.History, StringComparison.Ordinal);
 
         Change(() => Platform.Template = next with { PreviousSecret = PeersTests.Secret });
         Change(() => Platform.Template = next);
@@ -414,8 +414,8 @@ public sealed class RolloutTests : IDisposable
 
     [Theory]
     [InlineData(0, "", "MinPeers must be from 1 to 64")]
-    [InlineData(1, "a,b,c", "MinPeers has an effect only if Peers is one DNS name")]
-    [InlineData(3, "", "IsEphemeral needs Peers")]
+    [InlineData(1, "a,b,c", "MinPeers applies only when Peers is a single DNS name")]
+    [InlineData(3, "", "IsEphemeral requires Peers")]
     public void Options_ThatCannotWork_SayWhatToDo(int minPeers, string peers, string expected)
     {
         var options = new SwarmNodeOptions

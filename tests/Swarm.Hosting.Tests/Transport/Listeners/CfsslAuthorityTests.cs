@@ -78,7 +78,7 @@ public sealed class CfsslAuthorityTests
             Authority(NodeRole.Manager).CheckAsync(server.Address, _root.CertificatePem, TestContext.Current.CancellationToken)
         );
 
-        Assert.Contains("cannot trust the external certificate authority", error.Message, StringComparison.Ordinal);
+        Assert.Contains("cannot trust the external CA", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -241,7 +241,7 @@ public sealed class ConnectionTests
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
         Assert.Equal(
             $"cannot start the remote API on {first.RemoteEndPoint}: address already in use. "
-                + "Stop the program that uses it, or set another RpcServerOptions.RemoteAddress.",
+                + "Stop the process that is using it, or set a different RpcServerOptions.RemoteAddress.",
             e.Message
         );
     }

@@ -223,7 +223,7 @@ public sealed class ControlSocketTests : IDisposable
         }
 
         var e = await Assert.ThrowsAsync<SwarmException>(() => ServeAsync(o => o.ControlSocketPath = longest + "s"));
-        Assert.Contains("has 108 bytes, but the limit is 107", e.Message, StringComparison.Ordinal);
+        Assert.Contains("is 108 bytes, but the limit is 107", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -56,8 +56,8 @@ public sealed class ClientsServiceTests
         var request = new CreateConfigRequest { Spec = ControlApi.Specs.Config("c", "data") };
         RpcException e = Rejected(async () => await control.CreateConfigAsync(request));
         Assert.Equal(
-            "Permission denied: /docker.swarmkit.v1.Control/CreateConfig is for managers, and clients that may write; "
-                + "the caller is a client that may only read",
+            "Permission denied: /docker.swarmkit.v1.Control/CreateConfig is for managers and clients with write access; "
+                + "the caller is a read-only client",
             e.Status.Detail
         );
     }
@@ -82,7 +82,7 @@ public sealed class ClientsServiceTests
 
         RpcException e = Rejected(async () => await control.ListNodesAsync(new ListNodesRequest()));
         Assert.Equal(
-            "Permission denied: this client was revoked. Request a new client file from an administrator of the cluster",
+            "Permission denied: this client was revoked. Request a new client file from a cluster administrator",
             e.Status.Detail
         );
         Assert.Empty(_world.Names);
@@ -134,7 +134,7 @@ public sealed class ClientsServiceTests
         Assert.Equal(["alice"], _world.Names);
         _world.Revoke("alice");
         RpcException e = Rejected(async () => await _world.Local.CreateAsync(request));
-        Assert.Equal("a client with this key was revoked. Create a new key for the new client", e.Status.Detail);
+        Assert.Equal("a client with this key has been revoked. Create a new key for the new client", e.Status.Detail);
     }
 
     [Fact]
@@ -282,10 +282,10 @@ public sealed class ClientsServiceTests
     }
 
     [Theory]
-    [InlineData("", 3600, "is not a valid name")]
-    [InlineData("../alice", 3600, "is not a valid name")]
-    [InlineData("alice", 59, "the validity of a client must be from 1 minute to 3650 days")]
-    [InlineData("alice", 400_000_000, "the validity of a client must be")]
+    [InlineData("", 3600, "is not a valid client name")]
+    [InlineData("../alice", 3600, "is not a valid client name")]
+    [InlineData("alice", 59, "a client's validity period must be between 1 minute and 3650 days")]
+    [InlineData("alice", 400_000_000, "a client's validity period must be")]
     public void Create_BadRequest_IsRejected(string name, int seconds, string message)
     {
         CreateClientRequest request = ClientsWorld.Request(

@@ -107,7 +107,7 @@ public sealed class UnlockKeyWatchTests : IDisposable
         await _mailbox.InvokeAsync(static () => true);
         Assert.False(_keys.IsLocked);
         string said = _log.Lines.First();
-        Assert.Contains("could not be written", said, StringComparison.Ordinal);
+        Assert.Contains("Failed to write the cluster unlock key", said, StringComparison.Ordinal);
         Assert.Contains("No space left", said, StringComparison.Ordinal);
 
         _disk.Fault = null;

@@ -356,7 +356,7 @@ public sealed class ManagerMembershipTests
                 )
             );
             Assert.Equal(StatusCode.FailedPrecondition, rejected.StatusCode);
-            Assert.Contains("must not become a manager", rejected.Status.Detail, StringComparison.Ordinal);
+            Assert.Contains("cannot become a manager", rejected.Status.Detail, StringComparison.Ordinal);
         }
 
         Assert.Single(leader.Table.All);

@@ -166,7 +166,7 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
     [Theory]
     [InlineData("10.0.0.0/16", "overlaps with network ingress")]
     [InlineData("10.0.0.128/25", "overlaps with network ingress")]
-    [InlineData("10.0.9/x", "is not an address range")]
+    [InlineData("10.0.9/x", "is not a valid subnet")]
     public void NewNetwork_WithAnInvalidRange_IsTheReasonOfItsTasks(string subnet, string reason)
     {
         _world.AddNodes(1);

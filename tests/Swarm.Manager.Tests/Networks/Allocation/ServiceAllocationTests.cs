@@ -79,7 +79,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         string second = _world.CreateService(TestSpecs.Replicated("second", 1, static s => s.Publish(80, 8080)));
         ClusterTask waiting = Assert.Single(_world.Tasks(second));
         Assert.Equal(TaskState.New, waiting.ObservedState());
-        Assert.Contains("port 8080/tcp is published by service svc-first", waiting.Status.Message, StringComparison.Ordinal);
+        Assert.Contains("port 8080/tcp is already published by service svc-first", waiting.Status.Message, StringComparison.Ordinal);
 
         _world.UpdateService(first, static s => s.WithEndpoint(null));
 

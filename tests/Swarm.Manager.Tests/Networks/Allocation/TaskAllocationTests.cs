@@ -326,7 +326,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         ClusterTask first = Attach("first", "10.0.1.77");
         Assert.Equal((TaskState.Assigned, "n2"), (first.ObservedState(), first.NodeId));
         Assert.Equal(["10.0.1.77/24"], first.AddressesIn(back));
-        Assert.Contains("belongs to task first", Attach("second", "10.0.1.77").Status.Message, StringComparison.Ordinal);
+        Assert.Contains("is in use by task first", Attach("second", "10.0.1.77").Status.Message, StringComparison.Ordinal);
         Assert.Contains("is reserved", Attach("third", "10.0.1.1").Status.Message, StringComparison.Ordinal);
         Assert.Contains("is not in network back", Attach("fourth", "10.0.9.1").Status.Message, StringComparison.Ordinal);
         Assert.Equal("first", Assert.IsType<ClusterTask>(NetworkUsers.FindUser(_world.View, back)).Id);
@@ -348,7 +348,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
 
         ClusterTask waiting = AttachContainer("container", "n1", back, address.Split('/')[0]);
         Assert.Equal(TaskState.New, waiting.ObservedState());
-        Assert.Contains($"belongs to task {running.Id}", waiting.Status.Message, StringComparison.Ordinal);
+        Assert.Contains($"is in use by task {running.Id}", waiting.Status.Message, StringComparison.Ordinal);
         Assert.Equal([address], _world.Get(running.Id).AddressesIn(back));
 
         _world.RemoveService(web);

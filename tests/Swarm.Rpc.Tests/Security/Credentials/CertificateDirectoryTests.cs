@@ -83,7 +83,7 @@ public sealed class CertificateDirectoryTests : IDisposable
         _directory.Save(Credentials("n1"));
         string path = Path.Combine(_directory.Path, file);
         File.WriteAllText(path, "nonsense");
-        Assert.Contains("damaged", Assert.Throws<SwarmException>(() => _directory.Load()).Message, StringComparison.Ordinal);
+        Assert.Contains("corrupt", Assert.Throws<SwarmException>(() => _directory.Load()).Message, StringComparison.Ordinal);
         File.Delete(path);
         Assert.Contains($"{file} is missing", Assert.Throws<SwarmException>(() => _directory.Load()).Message, StringComparison.Ordinal);
     }
@@ -110,7 +110,7 @@ public sealed class CertificateDirectoryTests : IDisposable
         JoinToken other = ClusterCa.Create(Issuer, TestTime.Now).CreateToken();
         var e = Assert.Throws<SwarmException>(() => _directory.Load(other));
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
-        Assert.Contains("another cluster", e.Message, StringComparison.Ordinal);
+        Assert.Contains("a different cluster", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -162,7 +162,7 @@ public sealed class CertificateDirectoryTests : IDisposable
     public void LoadRoot_KeyOfAnotherRoot_IsRejected()
     {
         _directory.SaveRoot(new CertificateKeyPair(_ca.CertificatePem, ClusterCa.Create(Issuer, TestTime.Now).KeyPem));
-        Assert.Contains("does not belong", Assert.Throws<SwarmException>(() => _directory.LoadRoot()).Message, StringComparison.Ordinal);
+        Assert.Contains("does not match", Assert.Throws<SwarmException>(() => _directory.LoadRoot()).Message, StringComparison.Ordinal);
     }
 
     // A directory in place of the file makes the write or rename to that path fail. Save does not clean up after an error, so it leaves the

@@ -38,7 +38,7 @@ public sealed class ClientCredentialsTests
 
         Assert.Throws<SwarmException>(() => NodeCredentials.Create(issuer, client.Pair, ca.CertificatePem));
         var e = Assert.Throws<SwarmException>(() => ClientCredentials.Create(issuer, node.Pair, ca.CertificatePem));
-        Assert.Equal((SwarmErrorCode.InvalidArgument, "this is not the certificate of a client"), (e.Code, e.Message));
+        Assert.Equal((SwarmErrorCode.InvalidArgument, "this is not a client certificate"), (e.Code, e.Message));
     }
 
     [Theory]
@@ -51,7 +51,7 @@ public sealed class ClientCredentialsTests
         var mixed = new CertificateKeyPair(client.Pair.CertificatePem, issuer.CreateRequest().KeyPem);
 
         var e = Assert.Throws<SwarmException>(() => ClientCredentials.Create(issuer, mixed, ca.CertificatePem));
-        Assert.Equal("the private key does not belong to the client's certificate", e.Message);
+        Assert.Equal("the private key does not match the client's certificate", e.Message);
     }
 
     [Fact]

@@ -38,7 +38,7 @@ public class JoinTokenTests
     [InlineData("SWMTKN-1-abc", "incomplete")]
     [InlineData("SWMTKN-7-a-b", "version '7'")]
     [InlineData("SWMTKN-1-abc-def", "its digest has 3 characters instead of 50")]
-    [InlineData("SWMTKN-2-5-abc-def", "FIPS part")]
+    [InlineData("SWMTKN-2-5-abc-def", "FIPS flag")]
     [InlineData("SWMTKN-2-1-abc-def", "FIPS mode")]
     public void Parse_Bad_SaysWhat(string? text, string expected)
     {
@@ -73,7 +73,7 @@ public class JoinTokenTests
         foreach (char bad in "A!é ")
         {
             string damaged = Golden[..at] + bad + Golden[(at + 1)..];
-            Assert.Contains("damaged", Assert.Throws<SwarmException>(() => JoinToken.Parse(damaged)).Message, StringComparison.Ordinal);
+            Assert.Contains("malformed", Assert.Throws<SwarmException>(() => JoinToken.Parse(damaged)).Message, StringComparison.Ordinal);
         }
     }
 

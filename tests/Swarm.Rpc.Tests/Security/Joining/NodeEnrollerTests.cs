@@ -108,7 +108,7 @@ public class NodeEnrollerTests
         }
 
         Assert.Contains(
-            "nothing listens there",
+            "nothing is listening there",
             Assert.Throws<SwarmException>(() => join.GetAwaiter().GetResult()).Message,
             StringComparison.Ordinal
         );

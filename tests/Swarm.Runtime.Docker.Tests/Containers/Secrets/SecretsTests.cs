@@ -46,7 +46,7 @@ public class SecretsTests
     [InlineData("/conf", true, "", "Use a target in a directory")]
     [InlineData("/data/conf", false, "/data/", "inside the mount at '/data/'")]
     [InlineData("/conf", false, "/run/secrets", "inside the mount at '/run/secrets'")]
-    [InlineData("/run/secrets/key", false, "", "have the target '/run/secrets/key'")]
+    [InlineData("/run/secrets/key", false, "", "have the same target '/run/secrets/key'")]
     public void Plan_EngineOnAnotherHostCannotCopyToTheTarget_IsRejected(string config, bool isReadOnly, string mount, string expected) =>
         Assert.Contains(
             expected,

@@ -38,7 +38,7 @@ internal sealed record ExchangeMessage(IReadOnlyList<MemberAnnouncement> Members
         uint dataLength = header.GetNumber("UserStateLen");
         return dataLength <= message.Length - at
             ? new ExchangeMessage(members, message.Slice(at, (int)dataLength), header.GetFlag("Join"))
-            : throw new InvalidDataException("a list of members is not complete");
+            : throw new InvalidDataException("a member list is truncated");
     }
 
     /// <summary>Serializes the message, including the leading type byte.</summary>

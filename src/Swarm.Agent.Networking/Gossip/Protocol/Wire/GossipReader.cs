@@ -20,7 +20,7 @@ internal static class GossipReader
     {
         if (message.IsEmpty || depth > MaxDepth)
         {
-            throw new InvalidDataException(message.IsEmpty ? "a message is empty" : "a message contains too many levels of messages");
+            throw new InvalidDataException(message.IsEmpty ? "a message is empty" : "a message is nested too deeply");
         }
 
         var kind = (MessageKind)message.Span[0];
@@ -35,7 +35,7 @@ internal static class GossipReader
                 var body = MessageBody.Read(content, out _);
                 if (body.GetNumber("Algo") != 0)
                 {
-                    throw new InvalidDataException("a message uses an unknown compression");
+                    throw new InvalidDataException("a message uses an unknown compression algorithm");
                 }
 
                 ReadOnlyMemory<byte> expanded = Lzw.Expand(body.GetBytes("Buf").Span, maxBytes);
@@ -68,7 +68,7 @@ internal static class GossipReader
                     : int.MaxValue;
             if (length > content.Length - at)
             {
-                throw new InvalidDataException("a compound message is not complete");
+                throw new InvalidDataException("a compound message is truncated");
             }
 
             parts.Add(content.Slice(at, length));

@@ -37,7 +37,7 @@ internal static class Lzw
             {
                 if (at == data.Length)
                 {
-                    throw new InvalidDataException("compressed data has no end");
+                    throw new InvalidDataException("compressed data has no end code");
                 }
 
                 bits |= (uint)data[at++] << bitCount;
@@ -84,7 +84,7 @@ internal static class Lzw
             if (length == 0 || written + length > maxBytes)
             {
                 throw new InvalidDataException(
-                    length == 0 ? "compressed data is damaged" : $"compressed data has more than {maxBytes} bytes"
+                    length == 0 ? "compressed data is corrupt" : $"decompressed data exceeds {maxBytes} bytes"
                 );
             }
 

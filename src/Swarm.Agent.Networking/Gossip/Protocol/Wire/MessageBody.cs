@@ -104,7 +104,7 @@ internal sealed class MessageBody
             case MessagePackType.Binary:
                 return (0, ToMemory(reader.ReadBytes()));
             default:
-                throw new InvalidDataException($"a message has a field of the type {reader.NextMessagePackType}");
+                throw new InvalidDataException($"a message has a field of unsupported type {reader.NextMessagePackType}");
         }
     }
 

@@ -12,8 +12,8 @@ const outcomes = {
   succeeded: ['good', 'succeeded'],
   failed: ['bad', 'failed'],
   retried: ['busy', 'failed, retried'],
-  cancelled: ['idle', 'cancelled'],
-  lost: ['busy', 'lost with its host'],
+  cancelled: ['idle', 'canceled'],
+  lost: ['busy', 'host lost'],
   released: ['idle', 'interrupted or deferred'],
 };
 
@@ -22,10 +22,10 @@ export const ranges = { hour: 'the last hour', day: 'the last 24 hours', month: 
 
 /** Host overload causes and remedies. */
 export const overloads = {
-  threadPool: 'its thread pool is blocked. Use await instead of Result, Wait and Sleep',
-  cpu: 'it lacks CPU time. Run less work at the same time, or add CPUs or hosts',
-  memory: 'its garbage collector pauses it. Allocate less, or give it more memory',
-  disk: 'its disk is slow. Check the disk, and what else writes to it',
+  threadPool: 'thread pool starvation. Use await instead of Result, Wait or Sleep',
+  cpu: 'high CPU load. Reduce concurrency, or add CPUs or hosts',
+  memory: 'long GC pauses. Reduce allocations or add memory',
+  disk: 'slow disk. Check the disk and what else is writing to it',
 };
 
 /** Extracts the name from a work ID. */
@@ -91,10 +91,10 @@ export function toBars({ from, now, stepMs, periods }) {
 export function summarizeJobs(report, range, kinds) {
   const { succeeded, failed } = sum(report.periods);
   const isComplete = new Date(report.periods[0]?.at) <= new Date(report.from);
-  const time = isComplete ? ranges[range] : `the last ${span(report.periods.length * report.stepMs)} (earlier numbers are not known)`;
+  const time = isComplete ? ranges[range] : `the last ${span(report.periods.length * report.stepMs)} (no earlier data)`;
   const waiting = kinds.reduce((total, kind) => total + (kind.waiting ?? 0), 0);
   const oldest = Math.min(...report.kinds.filter((kind) => kind.oldest).map((kind) => new Date(kind.oldest)));
   const age = Number.isFinite(oldest) ? `, the oldest for ${span(new Date(report.now) - oldest)}` : '';
-  const backlog = waiting === 0 ? 'No job waits.' : `${count(waiting, 'job waits', 'jobs wait')}${age}.`;
+  const backlog = waiting === 0 ? 'No jobs are waiting.' : `${count(waiting, 'job is waiting', 'jobs are waiting')}${age}.`;
   return `In ${time}, ${count(succeeded, 'job')} succeeded and ${number(failed)} failed. ${backlog}`;
 }

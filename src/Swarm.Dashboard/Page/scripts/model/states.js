@@ -14,7 +14,7 @@ const taskStates = {
   shutdown: ['idle', 'stopped'],
   failed: ['bad', 'failed'],
   rejected: ['bad', 'rejected'],
-  orphaned: ['bad', 'lost with its node'],
+  orphaned: ['bad', 'node lost'],
 };
 
 const crashLoop = 3;
@@ -58,14 +58,14 @@ export function serviceState(service) {
   switch (service.phase) {
     case 'paused': return { kind: 'bad', text: 'update failed' };
     case 'rolledBack': return { kind: 'bad', text: 'rolled back' };
-    case 'canary': return { kind: 'busy', text: 'canary waits' };
+    case 'canary': return { kind: 'busy', text: 'awaiting promotion' };
     case 'stopped': return { kind: 'bad', text: 'stopped' };
     case 'converged':
       if (isBatchJob(service)) return { kind: 'idle', text: 'completed' };
       if (service.isSleeping) return { kind: 'good', text: 'sleeping' };
       return service.desired === 0 ? { kind: 'idle', text: 'no tasks' } : { kind: 'good', text: 'running' };
     default:
-      if (service.waitsForData) return { kind: 'bad', text: 'waits for its data' };
+      if (service.waitsForData) return { kind: 'bad', text: 'waiting for data' };
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
       if (isBatchJob(service)) return { kind: 'busy', text: 'running' };
       return { kind: 'busy', text: service.running > service.desired ? 'stopping tasks' : 'starting tasks' };
@@ -81,7 +81,7 @@ export function findCrashLoop(tasks) {
 /** Describes a node. */
 export function nodeState(node) {
   if (node.state !== 'ready') return { kind: node.state === 'unknown' ? 'busy' : 'bad', text: node.state };
-  if (node.isUnreachable) return { kind: 'bad', text: 'not reachable' };
+  if (node.isUnreachable) return { kind: 'bad', text: 'unreachable' };
   if (node.drainDeadline) return { kind: 'busy', text: 'draining' };
   if (node.availability === 'drain') return { kind: 'idle', text: 'drained' };
   if (node.availability === 'pause') return { kind: 'idle', text: 'paused' };

@@ -6,13 +6,13 @@ import { findWorkNotices } from './work.js';
 /** Gets a service's health, including its tasks: a crash-looping task is running most of the time. */
 export function healthOf(cluster, service) {
   const state = serviceState(service);
-  return state.kind !== 'bad' && findCrashLoop(cluster.tasksOf(service.id)) ? { kind: 'bad', text: 'restarts again and again' } : state;
+  return state.kind !== 'bad' && findCrashLoop(cluster.tasksOf(service.id)) ? { kind: 'bad', text: 'crash loop' } : state;
 }
 
 /** Describes the cluster in one or two sentences. */
 export function summarize(cluster) {
   const nodes = [...cluster.nodes.values()];
-  if (cluster.problem && nodes.length === 0) return 'The state of the cluster is not known.';
+  if (cluster.problem && nodes.length === 0) return 'The cluster state is unknown.';
   const ready = nodes.filter((node) => node.state === 'ready').length;
   let running = 0;
   let desired = 0;
@@ -26,7 +26,7 @@ export function summarize(cluster) {
     ? nodes.length === 1 ? 'The node is ready.' : `All ${number(nodes.length)} nodes are ready.`
     : `${number(ready)} of ${number(nodes.length)} nodes are ready.`;
   return desired === 0 && running === 0
-    ? `${nodeText} No service runs.`
+    ? `${nodeText} No services are running.`
     : `${nodeText} ${number(running)} of ${number(desired)} tasks are running.`;
 }
 
@@ -62,11 +62,11 @@ export function findNotices(cluster, work = {}) {
 }
 
 function describe(cluster, node) {
-  const text = node.isSilent ? 'does not respond' : node.problem ?? nodeState(node).text;
+  const text = node.isSilent ? 'not responding' : node.problem ?? nodeState(node).text;
   if (node.role !== 'manager' || node.state !== 'down') return text;
   const managers = [...cluster.nodes.values()].filter(({ role }) => role === 'manager');
   const isLast = managers.filter(({ state }) => state !== 'down').length === Math.floor(managers.length / 2) + 1;
-  return isLast ? `${text}. If one more manager fails, the cluster accepts no changes` : text;
+  return isLast ? `${text}. If one more manager fails, the cluster will lose quorum` : text;
 }
 
 const severities = { bad: 0, busy: 1, good: 2, idle: 3 };

@@ -9,7 +9,7 @@ import { showMessage } from './toast.js';
 
 const typingDelay = 300;
 const fields = {
-  scale: { name: 'replicas', label: 'Number of tasks', type: 'number', read: (text) => /^\d+$/.test(text) ? Number(text) : null },
+  scale: { name: 'replicas', label: 'Replicas', type: 'number', read: (text) => /^\d+$/.test(text) ? Number(text) : null },
   image: { name: 'image', label: 'Image', type: 'text', read: (text) => text.trim() || null },
 };
 const dangerous = new Set(['drain', 'demote', 'cancel', 'delete', 'deleteJobs', 'deleteFailed', 'revoke', 'removeSandbox', 'removePool']);
@@ -43,7 +43,7 @@ export const actionButton = (title, request, label) =>
 async function preview(action) {
   const number = ++action.number;
   const request = complete(action);
-  Object.assign(action, { preview: null, hint: 'Enter a value to see its effects.', isBusy: request !== null });
+  Object.assign(action, { preview: null, hint: 'Enter a value to preview the change.', isBusy: request !== null });
   draw();
   if (!request) return;
   try {
@@ -107,7 +107,7 @@ function draw() {
         value: action.value, oninput: (event) => type(action, event.target.value),
       })),
       h('div', { 'aria-live': 'polite', 'aria-busy': String(action.isBusy) }, shown ? effects(shown) : h('p', { class: 'muted' },
-        action.isBusy ? 'Computing the effects…' : action.hint)),
+        action.isBusy ? 'Loading preview…' : action.hint)),
       action.error && h('p', { class: 'error', role: 'alert' }, action.error)),
     h('div', { class: 'foot' },
       h('button', { type: 'button', onclick: () => document.getElementById('dialog').close() }, action.request.kind === 'cancel' ? 'Close' : 'Cancel'),

@@ -58,7 +58,7 @@ export const taskCount = (service) => h('span', { class: 'number nowrap' },
   h('span', { class: 'hidden-text' }, progressText(service)));
 
 /** Shows CPU usage for a node or service. `total` is the node's CPU count. */
-export const cpuUse = (usage, total) => usage && measure(usage.cpus, total, processors(usage.cpus), 'CPUs');
+export const cpuUse = (usage, total) => usage && measure(usage.cpus, total, processors(usage.cpus), 'CPU');
 
 /** Shows memory usage for a node or service. `total` is the node's memory. */
 export const memoryUse = (usage, total) => usage && measure(usage.memoryBytes, total, bytes(usage.memoryBytes), 'memory');
@@ -66,7 +66,7 @@ export const memoryUse = (usage, total) => usage && measure(usage.memoryBytes, t
 function measure(value, total, text, name) {
   if (!total) return h('span', { class: 'number nowrap' }, text);
   const part = value / total;
-  return h('span', { class: 'measure' }, meter(part, `${percent(part)} of the ${name}`), h('span', { class: 'number nowrap' }, text));
+  return h('span', { class: 'measure' }, meter(part, `${percent(part)} of total ${name}`), h('span', { class: 'number nowrap' }, text));
 }
 
 /** Lists the host names and the published ports of services. */

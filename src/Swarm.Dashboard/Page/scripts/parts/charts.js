@@ -20,14 +20,14 @@ export function charts(report, { hasTimes } = {}) {
   const ended = [['good', 'succeeded'], ['busy', 'retried'], ['bad', 'failed']]
     .map(([kind, name]) => ({ kind, text: `${number(total[name])} ${name}`, value: (bar) => bar[name] }));
   const time = (title, name, more) => chart(title, bars, duration, [{
-    kind: 'plain', text: total.attempts ? `mean ${duration(mean(total, name))}${more}` : 'no job has run', value: (bar) => mean(bar, name),
-  }], (bar) => `mean ${duration(mean(bar, name))} in ${count(bar.attempts, 'attempt')}`);
+    kind: 'plain', text: total.attempts ? `mean ${duration(mean(total, name))}${more}` : 'no jobs have run', value: (bar) => mean(bar, name),
+  }], (bar) => `mean ${duration(mean(bar, name))} over ${count(bar.attempts, 'attempt')}`);
   return h('div', { class: 'charts' },
     chart(`Jobs per ${step === 60_000 ? 'minute' : span(step)}`, bars, number, ended,
       (bar) => `${number(bar.succeeded)} succeeded, ${number(bar.retried)} retried, ${number(bar.failed)} failed`),
-    chart('Waiting jobs', bars, number, [{ kind: 'plain', text: `at most ${number(total.waiting)}`, value: (bar) => bar.waiting }],
-      (bar) => `at most ${number(bar.waiting)}`),
-    hasTimes && [time('Time until the start', 'waitedMs', ''), time('Duration', 'durationMs', `, longest ${duration(total.maxDurationMs)}`)]);
+    chart('Waiting jobs', bars, number, [{ kind: 'plain', text: `peak ${number(total.waiting)}`, value: (bar) => bar.waiting }],
+      (bar) => `peak ${number(bar.waiting)}`),
+    hasTimes && [time('Wait time', 'waitedMs', ''), time('Duration', 'durationMs', `, longest ${duration(total.maxDurationMs)}`)]);
 }
 
 function chart(title, bars, format, series, describe) {
@@ -40,7 +40,7 @@ function chart(title, bars, format, series, describe) {
       return h('rect', { class: kind, x: x + gap, y: y.toFixed(1), width: 1 - 2 * gap, height: size.toFixed(1) });
     };
     return h('g', null,
-      h('title', null, `${moment(bar.at)}: ${bar.isKnown ? describe(bar) : 'not known'}`),
+      h('title', null, `${moment(bar.at)}: ${bar.isKnown ? describe(bar) : 'no data'}`),
       h('rect', { class: bar.isKnown ? 'known' : 'unknown', x, y: 0, width: 1, height }),
       bar.isKnown && series.filter(({ value }) => value(bar) > 0).map(part));
   };
@@ -49,7 +49,7 @@ function chart(title, bars, format, series, describe) {
     h('figcaption', null, h('h3', null, title),
       h('span', { class: 'legend' },
         series.map(({ kind, text }) => h('span', { class: kind === 'plain' ? null : `state ${kind}` }, text)),
-        !bars[0].isKnown && h('span', null, 'grey: not known'))),
+        !bars[0].isKnown && h('span', null, 'gray: no data'))),
     h('div', { class: 'plot', 'aria-hidden': 'true' },
       h('span', null, top > 0 && format(top)),
       h('svg', { class: 'chart bars', viewBox: `0 0 ${bars.length} ${height}`, preserveAspectRatio: 'none' }, bars.map(column))),

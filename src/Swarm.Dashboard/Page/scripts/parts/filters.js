@@ -35,5 +35,5 @@ export function filters(fields, query) {
       oninput: (event) => { values[name] = event.target.value; },
     }))),
     h('button', { type: 'submit' }, 'Filter'),
-    names.some((name) => query[name]) && h('a', { class: 'button', href: changeQuery(Object.fromEntries([...names, 'page'].map((name) => [name, '']))) }, 'Show all'));
+    names.some((name) => query[name]) && h('a', { class: 'button', href: changeQuery(Object.fromEntries([...names, 'page'].map((name) => [name, '']))) }, 'Clear filters'));
 }

@@ -39,8 +39,8 @@ export function findField() {
   }
   return h('div', { class: 'find', role: 'search' },
     h('input', {
-      type: 'search', id: 'find', role: 'combobox', autocomplete: 'off', spellcheck: 'false', placeholder: 'Find…',
-      maxlength: maxText, 'aria-label': 'Find by a name or an id', 'aria-expanded': String(results.length > 0), 'aria-controls': 'found',
+      type: 'search', id: 'find', role: 'combobox', autocomplete: 'off', spellcheck: 'false', placeholder: 'Search…',
+      maxlength: maxText, 'aria-label': 'Search by name or ID', 'aria-expanded': String(results.length > 0), 'aria-controls': 'found',
       'aria-autocomplete': 'list', 'aria-activedescendant': results.length > 0 ? `found-${selected}` : null, 'aria-keyshortcuts': '/',
       value: view.text,
       oninput: (event) => type(event.target.value),
@@ -66,7 +66,7 @@ export function findField() {
       onpointerdown: (event) => event.preventDefault(), onclick: () => open(result),
     }, h('bdi', null, result.name), h('span', { class: 'muted small' }, result.kind)))),
     h('p', { class: 'nothing', role: 'status', hidden: !view.isOpen || words.length < minWords || results.length > 0 },
-      remote.isWaiting ? 'Searching…' : remote.error ? `Jobs, keys and schedules were not searched: ${remote.error.message}` : 'Nothing has this name.'));
+      remote.isWaiting ? 'Searching…' : remote.error ? `Could not search jobs, keys and schedules: ${remote.error.message}` : 'No results.'));
 }
 
 /** Focuses the search box when the user presses /. */
@@ -103,11 +103,11 @@ const isExact = (result) => result.name === view.sent;
 function findOnLeader() {
   const text = view.text.trim();
   if (!hasWork() || text === '') return { results: [] };
-  if (app.cluster.problem) return { results: [], error: new Error('there is no leader.') };
+  if (app.cluster.problem) return { results: [], error: new Error('the cluster has no leader.') };
   if (text !== view.sent) return { results: [], isWaiting: true };
   const { data, error } = details(withQuery('matches', { text, search: view.searches }), '');
   const describe = ({ work, id }) => !work ? { address: to('schedules', id), kind: 'schedule' }
-    : work.startsWith('job/') ? { address: to('job', work, id), kind: `job of ${nameOf(work)}` } : { address: to('work', work, id), kind: `key of ${nameOf(work)}` };
+    : work.startsWith('job/') ? { address: to('job', work, id), kind: `${nameOf(work)} job` } : { address: to('work', work, id), kind: `${nameOf(work)} key` };
   return { results: data?.map((match) => ({ name: match.id, ...describe(match) })) ?? [], error, isWaiting: !data && !error };
 }
 

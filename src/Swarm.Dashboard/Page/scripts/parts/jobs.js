@@ -54,7 +54,7 @@ export const section = (title, beside, ...content) => h('section', { class: 'pan
 export const rangeOf = (query) => Object.hasOwn(ranges, query.range ?? '') ? query.range : 'hour';
 
 /** Shows the report range picker. */
-export const rangeLinks = (range) => h('nav', { class: 'segments', 'aria-label': 'Time' }, Object.keys(ranges).map((name) => h('a', {
+export const rangeLinks = (range) => h('nav', { class: 'segments', 'aria-label': 'Time range' }, Object.keys(ranges).map((name) => h('a', {
   href: changeQuery({ range: name }), 'aria-current': name === range ? 'true' : null,
 }, name[0].toUpperCase() + name.slice(1))));
 
@@ -65,25 +65,25 @@ export function changeQuery(changes) {
 }
 
 /** Shows links to a list's first and next pages. */
-export const pager = (query, next) => (query.page || next) && h('nav', { class: 'toolbar', key: 'pager', 'aria-label': 'Pages of the list' },
+export const pager = (query, next) => (query.page || next) && h('nav', { class: 'toolbar', key: 'pager', 'aria-label': 'Pagination' },
   query.page && h('a', { class: 'button', key: 'first', href: changeQuery({ page: '' }) }, 'First page'),
   next && h('a', { class: 'button', key: 'next', href: changeQuery({ page: next }), onclick: () => scrollTo(0, 0) }, 'Next page'));
 
 /** Shows jobs grouped by cause. A brief table omits actions and the first-seen time. */
 export function causeTable(causes, { hasKind, isBrief }) {
-  if (causes.length === 0) return empty('No job has failed, and none waits for a retry.');
+  if (causes.length === 0) return empty('No failed or retrying jobs.');
   const toJobs = ({ work, cause, isRetrying, count, example }) => count === 1
     ? toJob(work, example.key) : withQuery(to('work', work, isRetrying ? 'retrying' : 'failed'), { cause });
   const actions = ({ work, cause, isRetrying, example }) => h('div', { class: 'actions' },
-    actionButton(isRetrying ? 'Retry now' : 'Retry', { kind: 'retryJobs', id: work, cause, isRetrying }, `${isRetrying ? 'Retry now' : 'Retry'}: the jobs like ${example.key}`),
-    !isRetrying && actionButton('Delete', { kind: 'deleteJobs', id: work, cause }, `Delete: the jobs like ${example.key}`));
+    actionButton(isRetrying ? 'Retry now' : 'Retry', { kind: 'retryJobs', id: work, cause, isRetrying }, `${isRetrying ? 'Retry now' : 'Retry'}: jobs like ${example.key}`),
+    !isRetrying && actionButton('Delete', { kind: 'deleteJobs', id: work, cause }, `Delete: jobs like ${example.key}`));
   return table('causes', 'Causes', [
-    { title: 'Cause', cell: (row) => errorOf(row.example.error ?? 'no error is stored', toJobs(row)) },
+    { title: 'Cause', cell: (row) => errorOf(row.example.error ?? 'no error recorded', toJobs(row)) },
     hasKind && { title: 'Kind', cell: (row) => workLink(row.work) },
     { title: 'State', cell: (row) => stateOf(row.isRetrying ? { kind: 'busy', text: 'retrying' } : outcomeOf('failed')) },
     { title: 'Jobs', number: true, cell: (row) => number(row.count) },
-    !isBrief && { title: 'First', cell: (row) => timeOf(row.first) },
-    { title: 'Last', cell: (row) => isBrief ? when(row.last) : timeOf(row.last) },
+    !isBrief && { title: 'First seen', cell: (row) => timeOf(row.first) },
+    { title: 'Last seen', cell: (row) => isBrief ? when(row.last) : timeOf(row.last) },
     !isBrief && app.access.canChange && { title: 'Actions', cell: actions },
   ].filter(Boolean), causes.map((row) => ({ ...row, id: `${row.work} ${row.cause} ${row.isRetrying}` })));
 }
@@ -91,13 +91,13 @@ export function causeTable(causes, { hasKind, isBrief }) {
 /** Shows a scheduled run's outcome, start time and duration. */
 export const runOf = (run) => run ? h('span', { class: 'run' },
   stateOf(outcomeOf(run.outcome)), ' ', timeOf(run.started ?? run.ended), run.started && h('span', { class: 'muted nowrap' }, `, took ${duration(run.durationMs)}`))
-  : h('span', { class: 'muted' }, 'none is known');
+  : h('span', { class: 'muted' }, 'No runs yet');
 
 /** Shows schedules with their cron expressions, next occurrences and last runs. */
 export const scheduleTable = (schedules, { isBrief } = {}) => table('schedules', 'Schedules', [
   { title: 'Schedule', cell: ({ id }) => h('a', { href: to('schedules', id) }, foreign(id)) },
   !isBrief && { title: 'Kind', cell: ({ work }) => workLink(work) },
-  !isBrief && { title: 'Rule', cell: (row) => h('span', { title: row.expression }, ruleText(row)) },
-  { title: 'Next', cell: (row) => row.isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (row.neverFires && 'Never') || (isBrief ? future : timeOf)(row.next) },
+  !isBrief && { title: 'Recurrence', cell: (row) => h('span', { title: row.expression }, ruleText(row)) },
+  { title: 'Next run', cell: (row) => row.isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (row.neverFires && 'Never') || (isBrief ? future : timeOf)(row.next) },
   { title: 'Last run', cell: ({ runs, problem }) => [runOf(runs[0]), problem && !isBrief && h('p', { class: 'error small' }, foreign(problem))] },
 ].filter(Boolean), schedules);

@@ -3,7 +3,7 @@
 
 import { openStream } from '../api.js';
 import { h, render } from '../dom.js';
-import { clock, count, dateTime, number } from '../format.js';
+import { clock, count, dateTime } from '../format.js';
 import { plain } from '../model/ansi.js';
 import { LogLines } from '../model/logLines.js';
 import { whileVisible } from '../visible.js';
@@ -46,7 +46,7 @@ class Log {
     Object.assign(this.list, { className: 'log', tabIndex: 0 });
     this.list.setAttribute('role', 'log');
     this.list.setAttribute('aria-live', 'off');
-    this.list.setAttribute('aria-label', 'Output of the tasks');
+    this.list.setAttribute('aria-label', 'Task output');
     element.append(this.toolbar, this.list);
     this.query = query;
     this.#unfollow = whileVisible(() => this.#closeStream || this.#connect(), () => this.#disconnect(), hiddenLimit);
@@ -80,11 +80,11 @@ class Log {
       end: ({ error }) => {
         this.#closeStream();
         if (error) this.#connectLater();
-        this.#setStatus(error ?? 'The output has ended.');
+        this.#setStatus(error ?? 'End of output.');
       },
       closed: (error) => {
         this.#connectLater();
-        this.#setStatus(error?.message ?? 'Connecting again…');
+        this.#setStatus(error?.message ?? 'Reconnecting…');
       },
     });
     this.#draw();
@@ -178,8 +178,8 @@ class Log {
 
   #describe() {
     const { lines } = this.#lines;
-    if (lines.length === 0) return 'There is no output yet.';
-    return lines.every((line) => line.element.hidden) ? `None of the ${number(lines.length)} shown lines contains this text.` : '';
+    if (lines.length === 0) return 'No output yet.';
+    return lines.every((line) => line.element.hidden) ? `No matches in ${count(lines.length, 'loaded line')}.` : '';
   }
 
   #draw() {
@@ -193,7 +193,7 @@ class Log {
     }), text);
     render(this.toolbar,
       h('input', {
-        type: 'search', class: 'grow', placeholder: 'Show only lines with this text', 'aria-label': 'Show only lines with this text',
+        type: 'search', class: 'grow', placeholder: 'Filter logs', 'aria-label': 'Filter logs',
         oninput: (event) => this.#setFilter(event.target.value),
       }),
       check('time', 'Time'),
@@ -201,7 +201,7 @@ class Log {
       h('button', { type: 'button', 'aria-pressed': String(this.#isPaused), onclick: () => this.#pause() }, 'Pause'),
       this.#tail < tails.length - 1 && this.#lines.lines.length >= tails[this.#tail]
         && h('button', { type: 'button', key: 'earlier', onclick: () => this.#showEarlier() }, 'Earlier lines'),
-      h('button', { type: 'button', key: 'save', onclick: () => this.#save() }, 'Save'),
+      h('button', { type: 'button', key: 'save', onclick: () => this.#save() }, 'Download'),
       h('span', { class: 'muted', role: 'status' }, this.#status || (this.#isPaused ? 'Paused' : this.#describe())),
       this.#isPaused && this.#arrived.length > 0 && h('span', { class: 'muted' }, count(this.#arrived.length, 'new line')));
   }

@@ -25,14 +25,14 @@ export function overview() {
   return h('div', { class: 'overview', key: 'overview' },
     h('section', { class: 'panel load' }, h('header', null, h('h2', null, title)), loaded(known, load)),
     panel('Updates', updates()),
-    panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificate is known.'))),
-    panel('Next runs', loaded(known, (data) => items(nextRuns(data), run, 'Nothing has a schedule.'))),
+    panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificates.'))),
+    panel('Upcoming', loaded(known, (data) => items(nextRuns(data), run, 'Nothing is scheduled.'))),
     h('div', { class: 'last' },
       h('section', { class: 'panel' },
-        h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
-        loaded(polled(`changes?count=${maxItems}`), (changes) => items(changes, change, 'No change is known.'))),
+        h('header', null, h('h2', null, 'Recent changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
+        loaded(polled(`changes?count=${maxItems}`), (changes) => items(changes, change, 'No changes yet.'))),
       restarts(),
-      known.data?.scaling.length > 0 && panel('Automatic scaling', items(known.data.scaling.filter(exists), scaling))));
+      known.data?.scaling.length > 0 && panel('Autoscaling', items(known.data.scaling.filter(exists), scaling))));
 }
 
 const exists = (row) => app.cluster.services.has(row.service);
@@ -47,7 +47,7 @@ function load(data) {
   return [
     h('div', { class: 'columns usage' },
       chart('CPU', data, 'cpus', current('cpus', processors)), chart('Memory', data, 'memory', current('memoryBytes', bytes))),
-    data.load.length === 0 && h('p', { class: 'muted small' }, 'There is no measurement yet. The dashboard measures once a minute while it runs.'),
+    data.load.length === 0 && h('p', { class: 'muted small' }, 'No data yet. The dashboard takes a sample every minute while it is running.'),
   ];
 }
 
@@ -66,8 +66,8 @@ function chart(title, { now, load: points }, value, current) {
   };
   return h('figure', null,
     h('figcaption', null,
-      h('span', null, h('span', { class: 'muted' }, `${title}: `), current || 'not known now'),
-      peak && h('span', { class: 'muted small', title: dateTime(peak.at) }, `highest: ${percent(valueOf(peak))}, ${ago(peak.at, new Date(now))}`)),
+      h('span', null, h('span', { class: 'muted' }, `${title}: `), current || 'unavailable'),
+      peak && h('span', { class: 'muted small', title: dateTime(peak.at) }, `peak: ${percent(valueOf(peak))}, ${ago(peak.at, new Date(now))}`)),
     h('div', { class: 'plot', 'aria-hidden': 'true' },
       h('span', null, peak && percent(top)),
       h('svg', { class: 'chart', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' }, splitAtGaps(points, step).map(line))),
@@ -84,7 +84,7 @@ function updates() {
     hasFailed(service) ? stateOf(healthOf(app.cluster, service))
       : h('span', { class: 'muted' }, service.isUpdating ? `${service.updated} of ${service.desired} updated` : ['updated ', when(service.updateAt)]),
     service.isUpdating && progressBar(service),
-  ], 'No service was updated in the last 24 hours.');
+  ], 'No services were updated in the last 24 hours.');
 }
 
 // A task that crashes once recovers by itself within seconds, but shouldn't go unnoticed.
@@ -96,11 +96,11 @@ function restarts() {
   ]));
 }
 
-const owners = { root: () => 'root of the cluster', node: () => 'nodes', client: (name) => `client ${name}`, host: (name) => name };
+const owners = { root: () => 'cluster CA', node: () => 'nodes', client: (name) => `client ${name}`, host: (name) => name };
 
 /** Shows host names with their certificates. */
 export const hostList = (hosts) => items(hosts, (host) => host.kind === 'http'
-  ? [h('span', null, host.name), h('span', { class: 'muted' }, 'without HTTPS')] : certificate(host));
+  ? [h('span', null, host.name), h('span', { class: 'muted' }, 'HTTP only')] : certificate(host));
 
 // Node and host name certificates are issued automatically and may be short-lived.
 function certificate({ kind, name, expiresAt, problem }) {
@@ -108,7 +108,7 @@ function certificate({ kind, name, expiresAt, problem }) {
   const text = !expiresAt ? 'no certificate' : left < 0 ? 'expired' : `expires ${until(expiresAt)}`;
   const needsUser = left < warningTime && (kind === 'root' || kind === 'client');
   return [
-    h('span', { title: kind === 'node' ? `The certificate of ${name} expires first.` : null }, owners[kind](name)),
+    h('span', { title: kind === 'node' ? `The certificate for ${name} expires first.` : null }, owners[kind](name)),
     left < 0 || problem || needsUser || !expiresAt ? stateOf({ kind: left < 0 ? 'bad' : 'busy', text })
       : h('time', { class: 'muted', datetime: expiresAt, title: dateTime(expiresAt) }, text),
     problem && h('p', { class: 'muted small' }, problem),

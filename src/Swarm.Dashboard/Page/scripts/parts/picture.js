@@ -35,7 +35,7 @@ export function picture(cluster, nodes) {
     onkeydown: moveByArrows,
   },
   waiting.length > 0 && h('section', { class: 'node waiting', key: 'waiting' },
-    h('header', null, h('strong', null, 'No node yet'), badge(String(waiting.length), 'busy')),
+    h('header', null, h('strong', null, 'Unassigned'), badge(String(waiting.length), 'busy')),
     squares(cluster, waiting, size)),
   nodes.map((node) => cardOf(cluster, node, size)));
 }
@@ -71,8 +71,8 @@ function draw(cluster, node, size) {
       node.isLeader ? badge('leader', 'accent') : node.role === 'manager' && badge('manager', 'accent'),
       state.kind !== 'good' && badge(state.text, state.kind)),
     use && h('div', { class: 'meters' },
-      meter(use.cpus, `${processors(usage.cpus)} of ${processors(node.cpus)} CPUs are in use`),
-      meter(use.memory, `${bytes(usage.memoryBytes)} of ${bytes(node.memoryBytes)} of memory are in use`)),
+      meter(use.cpus, `${processors(usage.cpus)} of ${processors(node.cpus)} CPUs in use`),
+      meter(use.memory, `${bytes(usage.memoryBytes)} of ${bytes(node.memoryBytes)} memory in use`)),
     squares(cluster, tasks, size));
 }
 

@@ -30,7 +30,7 @@ export function table(name, caption, columns, rows) {
         h('tbody', null, shown.map((row) => h('tr', { key: row.id },
           columns.map((column) => h('td', { class: column.number ? 'number' : null, 'data-label': column.title }, column.cell(row)))))))),
     rows.length > shown.length && h('p', { class: 'toolbar', key: name + '-more' },
-      h('span', { class: 'muted' }, `${number(shown.length)} of ${number(rows.length)} are shown.`),
+      h('span', { class: 'muted' }, `Showing ${number(shown.length)} of ${number(rows.length)}.`),
       h('button', { type: 'button', onclick: () => change({ shown: setting.shown + 5 * pageSize }) }, 'Show more')),
   ];
 }

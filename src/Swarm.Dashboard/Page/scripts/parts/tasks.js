@@ -16,7 +16,7 @@ import { table } from './table.js';
  * @param {boolean} hasNode Whether to show each task's node.
  */
 export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
-  if (tasks.length === 0) return empty('There are no tasks.');
+  if (tasks.length === 0) return empty('No tasks.');
   const nodeOf = (task) => app.cluster.nodes.get(task.node);
   // We can't tell whether a task on a lost node is stopping.
   const shownState = (task) => taskState(task.isStopping && nodeOf(task)?.state === 'down' ? { state: 'orphaned' } : task);
@@ -37,7 +37,7 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
     hasNode && {
       title: 'Node',
       sort: (task) => nodeOf(task)?.name ?? '',
-      cell: (task) => nodeOf(task) ? h('a', { href: to('nodes', task.node) }, nodeOf(task).name) : h('span', { class: 'muted' }, 'none yet'),
+      cell: (task) => nodeOf(task) ? h('a', { href: to('nodes', task.node) }, nodeOf(task).name) : h('span', { class: 'muted' }, 'unassigned'),
     },
     { title: 'Since', sort: (task) => -new Date(task.since ?? 0), cell: (task) => when(task.since) },
     usage && { title: 'CPU', number: true, descending: true, sort: (task) => usage.get(task.id)?.cpus ?? 0, cell: (task) => cpuUse(usage.get(task.id)) },

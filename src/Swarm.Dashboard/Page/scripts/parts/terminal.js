@@ -31,7 +31,7 @@ class Shell {
     this.box.className = 'terminal';
     element.append(this.toolbar, this.box);
     this.#draw('Connecting…');
-    this.#open().catch((error) => this.#draw(`The terminal could not be loaded: ${error.message}`));
+    this.#open().catch((error) => this.#draw(`Failed to load the terminal: ${error.message}`));
   }
 
   close = () => {
@@ -73,7 +73,7 @@ class Shell {
       else terminal.write(new Uint8Array(data));
     };
     socket.onclose = () => {
-      if (!this.#isClosed) this.#draw(this.#isEnding ? 'The shell was ended.' : describe(end), true);
+      if (!this.#isClosed) this.#draw(this.#isEnding ? 'Shell closed.' : describe(end), true);
     };
     this.#draw('Connecting…', false);
   }
@@ -112,15 +112,15 @@ class Shell {
       this.#socket?.close();
     };
     render(this.toolbar,
-      h('button', { type: 'button', onclick: canConnect ? connect : end }, canConnect ? 'Start a new shell' : 'End the shell'),
+      h('button', { type: 'button', onclick: canConnect ? connect : end }, canConnect ? 'New shell' : 'Close shell'),
       h('span', { role: 'status' }, status),
-      h('span', { class: 'muted small' }, 'Ctrl+Shift+L leaves the terminal.'));
+      h('span', { class: 'muted small' }, 'Press Ctrl+Shift+L to move focus out of the terminal.'));
   }
 }
 
 function describe(end) {
   if (end?.error) return end.error;
-  return end ? `The shell has ended with exit code ${end.exitCode}.` : 'The connection to the shell was lost.';
+  return end ? `The shell exited with code ${end.exitCode}.` : 'The connection to the shell was lost.';
 }
 
 let styles = null;

@@ -23,5 +23,5 @@ function close(message) {
 function draw() {
   render(document.getElementById('toasts'), messages.map((message) => h('div', { key: message.id, class: message.isError ? 'bad' : null },
     h('span', null, message.text),
-    h('button', { type: 'button', class: 'plain', 'aria-label': 'Close the message', onclick: () => close(message) }, icon('close')))));
+    h('button', { type: 'button', class: 'plain', 'aria-label': 'Dismiss', onclick: () => close(message) }, icon('close')))));
 }

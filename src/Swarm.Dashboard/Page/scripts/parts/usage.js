@@ -11,7 +11,7 @@ const height = 44;
 export function usagePanel(cluster, id, node) {
   const history = cluster.usageHistoryOf(id);
   const now = history.at(-1);
-  if (!now) return panel('CPU and memory', empty(cluster.hasUsage ? 'Nothing is in use.' : 'No node has reported its use yet.'));
+  if (!now) return panel('CPU and memory', empty(cluster.hasUsage ? 'No current usage.' : 'No usage data yet.'));
   return panel('CPU and memory', h('div', { class: 'columns usage' },
     chart('CPU', history.map((use) => use.cpus), node?.cpus, processors, minCpus),
     chart('Memory', history.map((use) => use.memoryBytes), node?.memoryBytes, bytes)));

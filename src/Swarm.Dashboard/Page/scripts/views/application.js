@@ -42,10 +42,10 @@ export function applicationView(query) {
       features.queues && [
         h('section', { class: 'panel', key: 'charts', 'aria-label': 'Charts' }, loaded(report, charts)),
         h('div', { class: 'columns wide', key: 'now' },
-          section('What fails', more('failures', allCauses(fromLeader('causes').data)),
+          section('Failures', more('failures', allCauses(fromLeader('causes').data)),
             loaded(fromLeader('causes'), ({ rows }) => causeTable(rows.slice(0, maxCauses), { hasKind: true, isBrief: true }))),
-          features.schedules && section('What runs next', more('schedules', 'All schedules'), loaded(report, ({ nextSchedules }) =>
-            nextSchedules.length === 0 ? empty('No schedule has a next time.') : scheduleTable(nextSchedules.slice(0, maxRows), { isBrief: true })))),
+          features.schedules && section('Upcoming', more('schedules', 'All schedules'), loaded(report, ({ nextSchedules }) =>
+            nextSchedules.length === 0 ? empty('No upcoming runs.') : scheduleTable(nextSchedules.slice(0, maxRows), { isBrief: true })))),
         section('Job kinds', more('queues', kinds.length > maxKinds ? `All ${count(kinds.length, 'job kind')}` : 'Queues and kinds'),
           loaded(work, () => kindTable(kinds.slice(0, maxKinds)))),
       ],
@@ -60,5 +60,5 @@ export function applicationView(query) {
 const withoutFailures = (work) => app.cluster.problem ? {} : ({ ...work, data: work.data?.map((row) => ({ ...row, failed: 0 })) });
 
 const findOverloads = (hosts) => hosts.filter((host) => host.overload).map(({ node, overload }) => ({
-  kind: 'busy', type: 'hosts', id: node, name: app.cluster.nodes.get(node)?.name ?? node, text: overloads[overload] ?? 'it is overloaded',
+  kind: 'busy', type: 'hosts', id: node, name: app.cluster.nodes.get(node)?.name ?? node, text: overloads[overload] ?? 'overloaded',
 }));

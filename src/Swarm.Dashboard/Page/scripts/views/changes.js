@@ -24,7 +24,7 @@ const settings = (changes) => changes.length > 0 && h('div', null,
   changes.length > maxSettings && h('p', { class: 'muted small' }, `and ${count(changes.length - maxSettings, 'other setting')}`));
 
 /** Shows changes as a table. */
-export const changeTable = (changes) => changes.length === 0 ? empty('No change is known.') : table('changes', 'Changes', columns, changes);
+export const changeTable = (changes) => changes.length === 0 ? empty('No changes found.') : table('changes', 'Changes', columns, changes);
 
 /** Renders the page. */
 export function changesView() {
@@ -33,9 +33,9 @@ export function changesView() {
   return {
     title: 'Changes',
     content: [
-      heading({ title: 'Changes', words: 'The last 500 changes of services, nodes, networks, secrets, configs, volumes and the cluster.' }),
+      heading({ title: 'Changes', words: 'The last 500 changes to services, nodes, networks, secrets, configs, volumes and the cluster.' }),
       h('div', { class: 'toolbar' }, h('input', {
-        type: 'search', class: 'grow', placeholder: 'Filter by name, author or stack', 'aria-label': 'Filter the changes', value: filter,
+        type: 'search', class: 'grow', placeholder: 'Filter by name, author or stack', 'aria-label': 'Filter changes', value: filter,
         oninput: (event) => {
           filter = event.target.value;
           refresh();

@@ -17,10 +17,10 @@ import { to } from '../router.js';
 const view = { service: '', filter: '', order: 'name' };
 
 const orders = {
-  name: ['Order: name', (a, b) => byName(a.name, b.name)],
-  tasks: ['Order: number of tasks', (a, b) => app.cluster.tasksOn(b.id).length - app.cluster.tasksOn(a.id).length || byName(a.name, b.name)],
-  cpus: ['Order: CPU in use', (a, b) => use(b, 'cpus') - use(a, 'cpus') || byName(a.name, b.name)],
-  memory: ['Order: memory in use', (a, b) => use(b, 'memoryBytes') - use(a, 'memoryBytes') || byName(a.name, b.name)],
+  name: ['Sort by name', (a, b) => byName(a.name, b.name)],
+  tasks: ['Sort by task count', (a, b) => app.cluster.tasksOn(b.id).length - app.cluster.tasksOn(a.id).length || byName(a.name, b.name)],
+  cpus: ['Sort by CPU usage', (a, b) => use(b, 'cpus') - use(a, 'cpus') || byName(a.name, b.name)],
+  memory: ['Sort by memory usage', (a, b) => use(b, 'memoryBytes') - use(a, 'memoryBytes') || byName(a.name, b.name)],
 };
 
 /** Renders the page. */
@@ -38,7 +38,7 @@ export function clusterView() {
         h('section', { class: 'panel services' },
           h('header', null, h('h2', null, 'Services')),
           h('p', { class: 'muted small' }, 'Select a service to see where its tasks run.'),
-          services.length === 0 ? empty('There are no services.') : h('ul', { class: 'service-list' }, services.map(serviceItem))),
+          services.length === 0 ? empty('No services.') : h('ul', { class: 'service-list' }, services.map(serviceItem))),
         h('div', null,
           h('section', { 'aria-labelledby': 'nodes-title' }, h('h2', { id: 'nodes-title', class: 'hidden-text' }, 'Nodes'), nodes(services, selected)),
           overview())),
@@ -61,20 +61,20 @@ function nodes(services, selected) {
   return [
     h('div', { class: 'toolbar' },
       h('input', {
-        type: 'search', class: 'grow', placeholder: 'Filter by name, label or address', 'aria-label': 'Filter the nodes by name, label or address',
+        type: 'search', class: 'grow', placeholder: 'Filter by name, label or address', 'aria-label': 'Filter nodes by name, label or address',
         value: view.filter, oninput: (event) => change({ filter: event.target.value }),
       }),
-      h('select', { 'aria-label': 'Order of the nodes', value: view.order, onchange: (event) => change({ order: event.target.value }) },
+      h('select', { 'aria-label': 'Sort nodes', value: view.order, onchange: (event) => change({ order: event.target.value }) },
         Object.entries(orders).map(([value, [title]]) => h('option', { value }, title))),
       h('select', {
-        class: 'only-narrow', 'aria-label': 'Show the tasks of a service', value: view.service,
+        class: 'only-narrow', 'aria-label': 'Highlight tasks by service', value: view.service,
         onchange: (event) => change({ service: event.target.value }),
       }, h('option', { value: '' }, 'All services'), services.map((service) => h('option', { key: service.id, value: service.id }, service.name))),
       legend()),
     selected && h('p', { class: 'selection', role: 'status' },
       h('a', { href: to('services', selected.id) }, selected.name), `: ${progressText(selected)} on ${places(selected)}. `,
       h('button', { type: 'button', class: 'plain', onclick: () => change({ service: '' }) }, 'Show all tasks')),
-    shown.length === 0 ? empty('No node matches the filter.') : picture(app.cluster, shown),
+    shown.length === 0 ? empty('No nodes match the filter.') : picture(app.cluster, shown),
   ];
 }
 

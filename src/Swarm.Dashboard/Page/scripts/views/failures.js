@@ -7,12 +7,12 @@ import { causeTable, pager } from '../parts/jobs.js';
 
 /** Renders failed and retrying jobs of one or all kinds, grouped by cause. */
 export function failuresView(query) {
-  const title = query.work ? `Failures of ${nameOf(query.work)}` : 'Failures';
+  const title = query.work ? `Failures in ${nameOf(query.work)}` : 'Failures';
   return {
     title,
     section: 'failures',
     content: [
-      heading({ title, words: 'Jobs whose errors differ only in values, such as ids and addresses, are one group. Each shows its newest error.' }),
+      heading({ title, words: 'Jobs are grouped by error, ignoring values such as IDs and addresses. Each group shows its latest error.' }),
       h('div', { class: 'panel work' }, loaded(fromLeader('causes', { work: query.work, page: query.page }),
         ({ rows, next }) => [causeTable(rows, { hasKind: true }), pager(query, next)])),
     ],

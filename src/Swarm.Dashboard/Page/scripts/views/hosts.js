@@ -19,7 +19,7 @@ export function hostsView() {
     title: 'Hosts',
     section: 'hosts',
     content: [
-      heading({ title: 'Hosts', words: 'What each host runs now, and whether its thread pool, its CPU, its memory or its disk slows it down.' }),
+      heading({ title: 'Hosts', words: 'What each host is running, and whether its thread pool, CPU, memory or disk is a bottleneck.' }),
       h('div', { class: 'panel work' }, hostTable(fromLeader('hosts'))),
     ],
   };
@@ -36,7 +36,7 @@ export function hostTable(hosts, limit) {
     { title: 'Host', sort: (row) => row.name, cell: (row) => hostLink(row.id) },
     { title: 'State', sort: (row) => severityOf(row.health), cell: (row) => stateOf(row.health) },
     { title: 'Role', cell: roleOf },
-    { title: 'Runs', cell: (row) => isKnown ? running(row) : h('span', { class: 'muted' }, hosts.error ? 'not known' : '…') },
+    { title: 'Running', cell: (row) => isKnown ? running(row) : h('span', { class: 'muted' }, hosts.error ? 'unknown' : '…') },
     !limit && { title: 'Address', cell: (row) => row.address },
   ].filter(Boolean), rows.slice(0, limit));
 }
@@ -45,10 +45,10 @@ function healthOf(node, isKnown) {
   const state = nodeState(node);
   if (state.kind !== 'good') return state;
   if (node.problem) return { kind: 'busy', text: node.problem };
-  if (!isKnown) return app.cluster.problem ? { kind: 'busy', text: 'not known' } : state;
-  if (!node.lease) return { kind: 'idle', text: 'has no lease, so it gets no work' };
-  if (node.lease.overload) return { kind: 'busy', text: overloads[node.lease.overload] ?? 'it is overloaded' };
-  return node.lease.state === 'running' ? { kind: 'good', text: 'well' } : { kind: 'busy', text: node.lease.state };
+  if (!isKnown) return app.cluster.problem ? { kind: 'busy', text: 'unknown' } : state;
+  if (!node.lease) return { kind: 'idle', text: 'no lease, not receiving work' };
+  if (node.lease.overload) return { kind: 'busy', text: overloads[node.lease.overload] ?? 'overloaded' };
+  return node.lease.state === 'running' ? { kind: 'good', text: 'healthy' } : { kind: 'busy', text: node.lease.state };
 }
 
 function running(node) {

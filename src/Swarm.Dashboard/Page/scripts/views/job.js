@@ -27,7 +27,7 @@ export function jobView([work, key], query) {
     section: 'queues',
     content: [
       heading({ path: { title: nameOf(work), address: to('work', work) }, title: foreign(key), words: page && words(page), actions }),
-      known.error?.status === 404 ? empty('Neither the queue nor its history has this job. It was never added, was deleted, or is older than the history.')
+      known.error?.status === 404 ? empty('Job not found. It was never enqueued, was deleted, or has expired from the history.')
         : loaded(known, (data) => [
           h('div', { class: 'columns', key: 'facts' }, section('Job', null, about(work, data)), section('Arguments', null, dataOf(data))),
           data.runs.length > 0 && section('Attempts', null, h('ol', { class: 'story' }, data.runs.map(attempt))),
@@ -49,37 +49,37 @@ function words({ job, isStored, runs }) {
 function about(work, { job, queue, group, priority, schedule, after, batch, batchCounts }) {
   const hasEnded = job.state !== 'waiting' && job.state !== 'running';
   return facts([
-    ['Id', h('span', { class: 'mono' }, foreign(`${nameOf(work)}:${job.key}`))],
+    ['ID', h('span', { class: 'mono' }, foreign(`${nameOf(work)}:${job.key}`))],
     ['Kind', workLink(work)],
     ['Queue', queue && h('a', { href: '#/queues' }, queue)],
     ['Progress', job.progress !== undefined && [h('span', { class: 'measure' }, meter(job.progress), percent(job.progress)), foreign(job.progressText)]],
-    ['Added', timeOf(job.addedMs)],
+    ['Enqueued', timeOf(job.addedMs)],
     ['Not before', timeOf(job.notBefore)],
     ['Started', timeOf(job.run?.started)],
-    ['Ended', hasEnded && timeOf(job.since)],
+    ['Finished', hasEnded && timeOf(job.since)],
     ['Host', foreign(job.run?.host)],
     ['Failed attempts', job.failures && number(job.failures)],
     ['Partition', job.partition && h('a', { href: withQuery(to('work', work, 'waiting'), { partition: job.partition }) }, foreign(job.partition))],
     ['Group', foreign(group)],
     ['Priority', priorities[priority]],
     ['Schedule', schedule && h('a', { href: to('schedules', schedule) }, foreign(schedule))],
-    ['Follows', after && jobLink(after.work, after.id)],
-    ['In the batch', batch && jobLink(batch.work, batch.id)],
-    [batch ? 'This batch' : 'Its batch', batchCounts && describeBatch(batchCounts)],
+    ['Runs after', after && jobLink(after.work, after.id)],
+    ['Member of batch', batch && jobLink(batch.work, batch.id)],
+    [batch ? 'This batch' : 'Batch', batchCounts && describeBatch(batchCounts)],
   ]);
 }
 
 function describeBatch(counts) {
-  const parts = [['open', 'wait or run'], ['succeeded', 'succeeded'], ['failed', 'failed'], ['cancelled', 'cancelled']]
+  const parts = [['open', 'waiting or running'], ['succeeded', 'succeeded'], ['failed', 'failed'], ['cancelled', 'canceled']]
     .filter(([name]) => counts[name]).map(([name, text]) => `${number(counts[name])} ${text}`);
-  return `${parts.length > 0 ? list(parts) : 'no jobs'}${counts.isClosed ? '' : '. It is not closed'}`;
+  return `${parts.length > 0 ? list(parts) : 'no jobs'}${counts.isClosed ? '' : '. The batch is still open'}`;
 }
 
 function dataOf({ job, data, result }) {
-  if (!app.access.canReadArguments) return empty('You lack the permission to read arguments and the messages of errors.');
+  if (!app.access.canReadArguments) return empty('You do not have permission to view job arguments or error messages.');
   const headers = Object.entries(data?.headers ?? {});
   return [
-    !data ? h('p', { class: 'muted' }, job.state === 'succeeded' ? 'The history does not have the arguments of this job.' : 'The arguments are not known.')
+    !data ? h('p', { class: 'muted' }, job.state === 'succeeded' ? 'The arguments for this job are not stored in the history.' : 'The arguments are not available.')
       : data.arguments ? code(data.arguments, 'Arguments') : h('p', { class: 'muted' }, 'This job has no arguments.'),
     headers.length > 0 && [h('h3', null, 'Headers'), facts(headers.map(([name, value]) => [foreign(name), foreign(value) || ' ']))],
     data?.checkpoint && [h('h3', null, 'Checkpoint'), code(data.checkpoint, 'Checkpoint')],
@@ -95,8 +95,8 @@ function attempt(run, i, runs) {
       stateOf(outcomeOf(run.outcome)), ' ', timeOf(run.started ?? run.ended), run.host && [' on ', foreign(run.host)],
       run.started && h('span', { class: 'muted' }, `, waited ${duration(run.waitedMs)}`, isMeasured && `, took ${duration(run.durationMs)}`),
       run.traceId && h('span', { class: 'trace small' },
-        run.traceUrl ? h('a', { href: run.traceUrl, target: '_blank', rel: 'noreferrer' }, 'Open the trace') : h('span', { class: 'muted' }, `trace ${run.traceId}`))),
+        run.traceUrl ? h('a', { href: run.traceUrl, target: '_blank', rel: 'noreferrer' }, 'View trace') : h('span', { class: 'muted' }, `trace ${run.traceId}`))),
     run.error && code(run.error, 'Error'),
     run.stackTrace && h('details', { open: isFirstWithTrace }, h('summary', null, 'Stack trace'), code(run.stackTrace, 'Stack trace')),
-    run.isStackTraceGone && h('p', { class: 'muted small' }, 'The history no longer has its stack trace.'));
+    run.isStackTraceGone && h('p', { class: 'muted small' }, 'The stack trace is no longer available.'));
 }

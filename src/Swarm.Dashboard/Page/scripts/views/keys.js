@@ -19,9 +19,9 @@ const pageSize = 100;
 const path = { title: 'Keys', address: '#/keys' };
 const states = { failed: 'Failed', running: 'Running', waiting: 'Waiting' };
 const kinds = {
-  keyed: { title: 'keyed work', key: 'Key', search: 'Find a key by its exact text' },
+  keyed: { title: 'keyed work', key: 'Key', search: 'Find a key (exact match)' },
   leaderOnly: { title: 'leader-only work' },
-  lock: { title: 'locks', key: 'Lock', search: 'Find a held lock by its exact name' },
+  lock: { title: 'locks', key: 'Lock', search: 'Find a held lock (exact match)' },
 };
 
 /** Renders the list. */
@@ -38,7 +38,7 @@ export const keysView = () => ({
 export function keyTable(all, limit) {
   const rows = all.filter((work) => work.kind !== 'job')
     .sort((a, b) => severityOf(workState(a)) - severityOf(workState(b)) || byName(a.name, b.name));
-  return rows.length === 0 ? empty('No application has such work.') : table('keys', 'Keys', [
+  return rows.length === 0 ? empty('No keyed work, leader-only work or locks.') : table('keys', 'Keys', [
     { title: 'Name', sort: (work) => work.name, cell: (work) => foreign(workLink(work.id)) },
     { title: 'Kind', sort: (work) => work.kind, cell: (work) => kinds[work.kind].title },
     { title: 'State', sort: (work) => severityOf(workState(work)), cell: (work) => stateOf(workState(work)) },
@@ -66,7 +66,7 @@ export function workView([id, key = ''], query) {
         // All lists share one cursor, which must not skip keys in any of them.
         const [next] = lists.filter(([state, rows]) => rows.length === pageSize && work[state] > pageSize).map(([, rows]) => rows.at(-1).id).sort();
         return [
-          claims.length === 0 && empty(key ? `"${key}" was not found.` : 'Nothing waits, runs or has failed.'),
+          claims.length === 0 && empty(key ? `"${key}" was not found.` : 'Nothing is waiting, running or failed.'),
           lists.map(([state, rows]) => claimPanel(work, state, rows, key ? 1 : work[state])),
           pager(query, next),
         ];
@@ -84,7 +84,7 @@ function search(work, key) {
   return h('form', { class: 'toolbar', key: 'search', onsubmit },
     h('input', { type: 'search', name: 'key', class: 'grow', maxlength: '256', placeholder: label, 'aria-label': label }),
     h('button', { type: 'submit' }, 'Find'),
-    key && h('a', { href: to('work', work.id) }, 'Back to the list'));
+    key && h('a', { href: to('work', work.id) }, 'Back to list'));
 }
 
 function claimPanel(work, state, claims, total) {
@@ -92,13 +92,13 @@ function claimPanel(work, state, claims, total) {
   const has = (name) => claims.some((claim) => claim[name]);
   const actions = (claim) => h('div', { class: 'actions' },
     claimActions(work, claim).map(([kind, text]) => actionButton(text, { kind, id: work.id, key: claim.key }, `${text} ${claim.key || work.name}`)));
-  return section(title, h('span', { class: 'muted' }, total > claims.length ? `${number(claims.length)} of ${number(total)} are shown` : number(claims.length)),
+  return section(title, h('span', { class: 'muted' }, total > claims.length ? `Showing ${number(claims.length)} of ${number(total)}` : number(claims.length)),
     table(`claims-${state}`, title, [
       has('key') && { title: kinds[work.kind].key, cell: (claim) => h('span', { class: 'mono' }, foreign(claim.key)) },
       has('node') && { title: 'Host', cell: ({ node }) => hostLink(node) },
       { title: 'Since', cell: (claim) => [when(claim.since), claim.isStopping && [' ', badge('stopping')]] },
-      has('waitsFor') && { title: 'Waits for', cell: ({ waitsFor }) => waitsFor },
-      has('notBefore') && { title: 'Delay ends', cell: (claim) => future(claim.notBefore) },
+      has('waitsFor') && { title: 'Waiting for', cell: ({ waitsFor }) => waitsFor },
+      has('notBefore') && { title: 'Next attempt', cell: (claim) => future(claim.notBefore) },
       has('failures') && amount('Failures', 'failures'),
       has('error') && { title: 'Error', cell: ({ error }) => errorOf(error) },
       app.access.canChange && { title: 'Actions', cell: actions },

@@ -23,14 +23,14 @@ const created = { title: 'Created', sort: (row) => -new Date(row.createdAt ?? 0)
 const users = {
   title: 'Used by',
   sort: (row) => row.services.length,
-  cell: (row) => row.services.length === 0 ? muted('no service') : h('span', null, names(usersOf(row), 'service', ({ id }) => to('services', id))),
+  cell: (row) => row.services.length === 0 ? muted('none') : h('span', null, names(usersOf(row), 'service', ({ id }) => to('services', id))),
 };
-const subnets = { title: 'Addresses', cell: (row) => row.subnets && h('span', { class: 'mono' }, row.subnets) };
+const subnets = { title: 'Subnets', cell: (row) => row.subnets && h('span', { class: 'mono' }, row.subnets) };
 const place = { title: 'Kind', sort: (row) => Number(row.isLocal ?? 0), cell: (row) => row.isLocal ? 'local' : 'cluster' };
 
 const copy = ({ nodeId, node, slots }) => h('p', null,
   app.cluster.nodes.has(nodeId) ? h('a', { href: to('nodes', nodeId) }, node) : `${node}, which has left the cluster`,
-  slots.length > 0 && muted(` has the data of ${slots.join(', ')}`));
+  slots.length > 0 && muted(` holds data for ${slots.join(', ')}`));
 
 // Only a local volume is mounted by all of a service's tasks. A cluster volume group gives each task one volume.
 const nodes = {
@@ -39,7 +39,7 @@ const nodes = {
     if (row.copies.length > 0) return h('div', null, row.copies.map(copy));
     const ids = row.services.flatMap((id) => app.cluster.tasksOf(id)).filter((task) => task.state === 'running').map((task) => task.node);
     const found = [...new Set(row.isLocal ? ids : row.nodes)].map((id) => app.cluster.nodes.get(id)).filter(Boolean);
-    return found.length === 0 ? muted('no node') : h('span', null, names(found, 'node', ({ id }) => to('nodes', id)));
+    return found.length === 0 ? muted('none') : h('span', null, names(found, 'node', ({ id }) => to('nodes', id)));
   },
 };
 
@@ -53,7 +53,7 @@ const kinds = {
 function objectTable(kind, rows, without) {
   const { title, noun, columns } = kinds[kind];
   return rows.length === 0
-    ? empty(`Create a ${noun} with `, h('code', null, `swarmctl ${noun} create`), ', or in the Compose file of a stack.')
+    ? empty(`Create a ${noun} with `, h('code', null, `swarmctl ${noun} create`), ', or define one in a Compose file.')
     : table(kind, title, columns.filter((column) => column !== without), rows.toSorted((a, b) => byName(a.name, b.name)));
 }
 
@@ -76,7 +76,7 @@ export const networksView = () => page(['networks']);
 export const secretsView = () => page(['secrets', 'configs'], 'The dashboard never shows their values.');
 
 /** Renders the volume list. */
-export const volumesView = () => page(['volumes'], 'With the driver local, each node has its own data.');
+export const volumesView = () => page(['volumes'], 'With the local driver, each node has its own data.');
 
 /** Shows the objects that belong to a stack, or that its services use. */
 export const stackObjects = (owner) => loaded(polled('objects'), (data) => {

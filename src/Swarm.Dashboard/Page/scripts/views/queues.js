@@ -23,12 +23,12 @@ import { missing } from './missing.js';
 const maxCauses = 10;
 const path = { title: 'Queues', address: '#/queues' };
 const lists = {
-  waiting: { title: 'Waiting', since: 'Waits since' },
+  waiting: { title: 'Waiting', since: 'Waiting since' },
   running: { title: 'Running', since: 'Started' },
   retrying: { title: 'Retrying', since: 'Last failure', canSelect: true },
   failed: { title: 'Failed', since: 'Failed', canSelect: true },
-  succeeded: { title: 'Succeeded', since: 'Ended', isHistory: true },
-  cancelled: { title: 'Cancelled', since: 'Cancelled', isHistory: true },
+  succeeded: { title: 'Succeeded', since: 'Finished', isHistory: true },
+  cancelled: { title: 'Canceled', since: 'Canceled', isHistory: true },
 };
 
 let selection = { address: '', keys: new Set() };
@@ -70,8 +70,8 @@ function queueTable(all) {
     return { id, kinds: kinds.length, waiting: total('waiting'), running: total('running'), isPaused: kinds.some((kind) => kind.isQueuePaused) };
   });
   const toggle = ({ id, isPaused }) => isPaused
-    ? actionButton('Resume', { kind: 'resumeQueue', id }, `Resume the queue ${id}`)
-    : actionButton('Pause', { kind: 'pauseQueue', id }, `Pause the queue ${id}`);
+    ? actionButton('Resume', { kind: 'resumeQueue', id }, `Resume queue ${id}`)
+    : actionButton('Pause', { kind: 'pauseQueue', id }, `Pause queue ${id}`);
   return table('queues', 'Queues', [
     { title: 'Queue', sort: (queue) => queue.id, cell: (queue) => queue.id },
     { title: 'State', cell: (queue) => stateOf(queue.isPaused ? { kind: 'idle', text: 'paused' } : { kind: 'good', text: 'active' }) },
@@ -88,7 +88,7 @@ export function queuesView(query) {
     title: 'Queues',
     section: 'queues',
     content: [
-      heading({ title: 'Queues', words: `The succeeded jobs and the mean duration are of ${ranges[range]}.`, actions: rangeLinks(range) }),
+      heading({ title: 'Queues', words: `Success counts and mean durations cover ${ranges[range]}.`, actions: rangeLinks(range) }),
       h('div', { class: 'panel work', key: 'queues' }, loaded(fromLeader('work'), queueTable)),
       section('Job kinds', null, loaded(fromLeader('work'), (all) => kindTable(findKinds(all, report.data)))),
     ],
@@ -111,7 +111,7 @@ export function kindView([id, list = ''], query) {
         words: kind && h('span', { class: 'work' }, stateOf(workState(kind)), ' ', badge(count(kind.hosts ?? 0, 'host')),
           kind.queue && [' ', badge(`queue ${kind.queue}`)]),
       }),
-      subtabs('Parts of the kind', ['work', id], list, [['', 'Overview'], ...Object.entries(lists).map(tab)]),
+      subtabs('Job kind sections', ['work', id], list, [['', 'Overview'], ...Object.entries(lists).map(tab)]),
       Object.hasOwn(lists, list) ? jobList(id, list, query) : loaded(report, (data) => overview(id, kind, data, range)),
     ],
   };
@@ -127,14 +127,14 @@ function overview(id, kind, report, range) {
   const causes = fromLeader('causes', { work: id }).data;
   const all = causes && (causes.next || causes.rows.length > maxCauses) && h('a', { class: 'small', href: withQuery('#/failures', { work: id }) }, 'All causes');
   return [
-    causes?.rows.length > 0 && section('What fails', all, causeTable(causes.rows.slice(0, maxCauses), {})),
+    causes?.rows.length > 0 && section('Failures', all, causeTable(causes.rows.slice(0, maxCauses), {})),
     kind && report.partitions.length > 0 && section('Backlog by partition', null, table('partitions', 'Partitions', [
       { title: 'Partition', cell: (row) => h('a', { href: withQuery(to('work', id, 'waiting'), { partition: row.id }) }, foreign(row.id)) },
       { title: 'Share', cell: (row) => share(row.waiting / Math.max(row.waiting, kind.waiting ?? 0)) },
       { title: 'Waiting', number: true, cell: (row) => number(row.waiting) },
     ], report.partitions)),
     section('Over time', rangeLinks(range), kind && h('p', null, summarizeJobs(report, range, [kind])), charts(report, { hasTimes: true })),
-    report.nextSchedules.length > 0 && section('What runs next', null, scheduleTable(report.nextSchedules)),
+    report.nextSchedules.length > 0 && section('Upcoming', null, scheduleTable(report.nextSchedules)),
   ];
 }
 
@@ -153,9 +153,9 @@ function jobList(work, list, query) {
     ].filter(Boolean), query),
     cause && h('p', { class: 'muted', key: 'cause' }, 'These jobs have the same cause.'),
     loaded(fromLeader('jobs', { work, list, partition, error, cause, from, until, page }), ({ rows, next }) => [
-      rows.length === 0 ? empty(isFiltered ? 'No job matches the filter.' : 'There are no such jobs.') : jobTable(work, list, rows, !(partition || error || from || until) && cause),
+      rows.length === 0 ? empty(isFiltered ? 'No jobs match the filter.' : 'No jobs in this state.') : jobTable(work, list, rows, !(partition || error || from || until) && cause),
       pager(query, next),
-      isHistory && !next && rows.length > 0 && h('p', { class: 'muted small', key: 'end' }, 'The history has no older jobs.'),
+      isHistory && !next && rows.length > 0 && h('p', { class: 'muted small', key: 'end' }, 'No older jobs in the history.'),
     ]));
 }
 
@@ -179,7 +179,7 @@ function jobTable(work, list, jobs, cause) {
   const has = (name) => jobs.some((job) => job[name] !== undefined);
   return [
     hasSelection && h('div', { class: 'toolbar', key: 'selection' },
-      h('label', { class: 'check' }, checkbox(jobs), 'Select this page'),
+      h('label', { class: 'check' }, checkbox(jobs), 'Select all on this page'),
       keys.length > 0 ? buttons(`${number(keys.length)} selected`, { keys }) : cause && buttons('all with this cause', { cause })),
     table(`jobs-${list}`, title, [
       { title: 'Job', cell: (job) => h('span', { class: 'job' }, hasSelection && checkbox([job], `Select ${job.key}`), jobLink(work, job.key, isHistory && job.addedMs)) },
@@ -189,7 +189,7 @@ function jobTable(work, list, jobs, cause) {
       list === 'succeeded' && { title: 'Waited', number: true, cell: (job) => duration(job.run?.waitedMs) },
       list === 'succeeded' && { title: 'Duration', number: true, cell: (job) => duration(job.run?.durationMs) },
       has('progress') && { title: 'Progress', cell: (job) => job.progress !== undefined && [share(job.progress), foreign(job.progressText)] },
-      list === 'waiting' && { title: 'Waits for', cell: (job) => job.waitsFor ?? 'its turn' },
+      list === 'waiting' && { title: 'Waiting for', cell: (job) => job.waitsFor ?? 'its turn' },
       has('notBefore') && { title: 'Not before', cell: (job) => timeOf(job.notBefore) },
       has('failures') && { title: 'Failures', number: true, cell: (job) => number(job.failures ?? 0) },
       has('error') && { title: 'Error', cell: (job) => errorOf(job.error) },

@@ -22,9 +22,9 @@ export const schedulesView = (query) => ({
   content: [
     heading({ title: 'Schedules', words: zone }),
     h('div', { class: 'panel work' },
-      filters([{ name: 'prefix', label: 'Id begins with' }], query),
+      filters([{ name: 'prefix', label: 'ID starts with' }], query),
       loaded(fromLeader('schedules', { prefix: query.prefix, page: query.page }),
-        ({ rows, next }) => [rows.length === 0 ? empty('There is no such schedule.') : scheduleTable(rows), pager(query, next)])),
+        ({ rows, next }) => [rows.length === 0 ? empty('No schedules found.') : scheduleTable(rows), pager(query, next)])),
   ],
 });
 
@@ -47,20 +47,20 @@ export function scheduleView([id]) {
 const parts = ({ work, expression, next, neverFires, isPaused, isDeclared, open, problem, runs, skipped }) => [
   problem && h('p', { class: 'panel error', key: 'problem' }, foreign(problem)),
   section('Schedule', null, facts([
-    ['Next time', isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (neverFires && 'Never') || next && [timeOf(next), h('span', { class: 'muted' }, ', ', future(next))]],
-    ['Not ended', open && ['the job of ', timeOf(open), ' ', h('a', { href: to('work', work, 'running') }, 'runs'), ' or ', h('a', { href: to('work', work, 'waiting') }, 'waits')]],
-    ['Rule', h('span', { class: 'mono' }, expression)],
+    ['Next run', isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (neverFires && 'Never') || next && [timeOf(next), h('span', { class: 'muted' }, ', ', future(next))]],
+    ['In progress', open && ['the job for ', timeOf(open), ' is ', h('a', { href: to('work', work, 'running') }, 'running'), ' or ', h('a', { href: to('work', work, 'waiting') }, 'waiting')]],
+    ['Expression', h('span', { class: 'mono' }, expression)],
     ['Kind', workLink(work)],
-    ['Set by', isDeclared ? 'the code of the hosts' : 'the application, at run time'],
+    ['Source', isDeclared ? 'declared in code' : 'created at run time'],
   ])),
-  section('Last runs', null, runs.length === 0 ? empty('No run is known.') : table('runs', 'Last runs', [
-    { title: 'Planned for', cell: (run) => h('a', { href: toJob(work, run.key, run.addedMs) }, timeOf(run.planned) ?? 'manual run') },
+  section('Recent runs', null, runs.length === 0 ? empty('No runs yet.') : table('runs', 'Recent runs', [
+    { title: 'Scheduled for', cell: (run) => h('a', { href: toJob(work, run.key, run.addedMs) }, timeOf(run.planned) ?? 'manual run') },
     { title: 'Outcome', cell: (run) => stateOf(outcomeOf(run.outcome)) },
     { title: 'Started', cell: (run) => timeOf(run.started) },
     { title: 'Duration', number: true, cell: (run) => run.started && duration(run.durationMs) },
     { title: 'Host', cell: (run) => foreign(run.host) },
     runs.some((run) => run.error) && { title: 'Error', cell: (run) => errorOf(run.error) },
   ].filter(Boolean), runs.map((run) => ({ ...run, id: `${run.key} ${run.ended}` })))),
-  skipped.length > 0 && section('Times without a run', null, h('ul', { class: 'story' }, skipped.map((time) => h('li', null,
-    time.count > 1 ? [`${count(time.count, 'time')} from `, timeOf(time.first), ' to ', timeOf(time.last)] : timeOf(time.first), `: ${time.reason}`)))),
+  skipped.length > 0 && section('Skipped occurrences', null, h('ul', { class: 'story' }, skipped.map((time) => h('li', null,
+    time.count > 1 ? [`${count(time.count, 'occurrence')} from `, timeOf(time.first), ' to ', timeOf(time.last)] : timeOf(time.first), `: ${time.reason}`)))),
 ];

@@ -31,7 +31,7 @@ export function serviceView([id, tab = '']) {
         path, title: service.name, actions: app.access.canChange && actions(service),
         words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && ['· stack ', h('a', { href: to('stacks', service.stack) }, service.stack)]],
       }),
-      subtabs('Parts of the service', ['services', id], tab, [['', 'Tasks'], ['logs', 'Logs'], ['history', 'History']]),
+      subtabs('Service sections', ['services', id], tab, [['', 'Tasks'], ['logs', 'Logs'], ['history', 'History']]),
       tab === 'logs' ? logPanel({ service: id }) : tab === 'history' ? history(service, known) : overview(service, known),
     ],
   };
@@ -56,16 +56,16 @@ function overview(service, { data, error }) {
     problems(data, error),
     failures(findRecentFailures(data?.slots ?? [])),
     data?.runs.length > 0 && h('section', { class: 'panel', key: 'runs' },
-      h('header', null, h('h2', null, 'Last runs')),
+      h('header', null, h('h2', null, 'Recent runs')),
       h('ul', { class: 'story' }, data.runs.map((text) => h('li', { key: text }, text)))),
     h('div', { class: 'columns', key: 'facts' },
       panel('Settings', facts([
-        ['Runs', h('span', { class: 'mono' }, service.work)],
+        ['Workload', h('span', { class: 'mono' }, service.work)],
         ['Mode', service.mode.replace('-', ' ')],
         ['Ports', service.ports],
         ['Data', data?.data.length > 0 && data.data.map((text) => h('p', null, text))],
         ['Client addresses', data?.clientAddresses.length > 0 && data.clientAddresses.map((text) => h('p', null, text))],
-        ['Id', h('span', { class: 'mono' }, service.id)],
+        ['ID', h('span', { class: 'mono' }, service.id)],
       ]), data && h('details', null, h('summary', null, 'All settings'), settingList(data.settings))),
       usagePanel(app.cluster, service.id)),
     (data?.scaling || data?.hosts.length > 0) && h('div', { class: 'columns', key: 'automatic' },
@@ -78,8 +78,8 @@ function overview(service, { data, error }) {
 function scalingPanel({ rule, problem, decisions }) {
   const list = (part) => h('ul', { class: 'items' }, part.map(({ at, from = 0, to: after = 0, reason }) => h('li', null,
     h('span', null, h('strong', null, `${from} → ${count(after, 'task')}`), `: ${reason}`), h('span', { class: 'muted' }, when(at)))));
-  return panel('Automatic scaling',
-    h('p', { class: 'muted' }, rule ? `${rule}.` : 'It is switched off.'),
+  return panel('Autoscaling',
+    h('p', { class: 'muted' }, rule ? `${rule}.` : 'Autoscaling is off.'),
     problem && h('p', null, h('strong', null, 'Problem: '), problem),
     decisions.length > 0 && list(decisions.slice(0, maxDecisions)),
     decisions.length > maxDecisions && h('details', null, h('summary', null, 'Earlier decisions'), list(decisions.slice(maxDecisions))));
@@ -100,7 +100,7 @@ function progress(service, data) {
 }
 
 const withButtons = (text) => text
-  ?.replace(/"swarmctl service promote \S+?"/, 'the button Promote').replace(/"swarmctl service rollback \S+?"/, 'the button Roll back');
+  ?.replace(/"swarmctl service promote \S+?"/, 'the Promote button').replace(/"swarmctl service rollback \S+?"/, 'the Roll back button');
 
 const slotsWithProblems = (data) => data?.slots.filter(needsExplanation) ?? [];
 
@@ -109,16 +109,16 @@ function problems(data, error) {
   const slots = slotsWithProblems(data);
   if (slots.length === 0 && !data?.missingNodes.length) return null;
   return h('section', { class: 'panel', key: 'problems' },
-    h('header', null, h('h2', null, 'Why tasks do not run')),
+    h('header', null, h('h2', null, 'Why tasks are not running')),
     h('ul', { class: 'story' }, slotStories(slots),
-      data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'These nodes have no task of the service:'), obstacles(data.missingNodes))));
+      data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'The service has no task on these nodes:'), obstacles(data.missingNodes))));
 }
 
 const failures = (list) => list.length > 0 && h('section', { class: 'panel', key: 'failures' },
   h('header', null, h('h2', null, 'Failures in the last 24 hours')), h('div', { class: 'story' }, attempts(list)));
 
 function revisionChanges(revision, isOldest) {
-  if (revision.changes.length === 0) return h('p', { class: 'muted' }, isOldest ? 'The oldest known settings.' : 'The differences are not known.');
+  if (revision.changes.length === 0) return h('p', { class: 'muted' }, isOldest ? 'The oldest known settings.' : 'No diff available.');
   const changes = withoutRestart(revision.changes);
   return [
     changes.length < revision.changes.length && h('p', null, 'The tasks were restarted.'),
@@ -128,8 +128,8 @@ function revisionChanges(revision, isOldest) {
 
 function history(service, { data, error }) {
   if (error) return h('p', { class: 'error' }, error.message);
-  if (!data) return empty('Loading the history…');
-  return panel('History of the settings', h('ol', { class: 'timeline' }, data.history.map((revision, i) =>
+  if (!data) return empty('Loading history…');
+  return panel('Revision history', h('ol', { class: 'timeline' }, data.history.map((revision, i) =>
     h('li', { key: revision.number, class: revision.isCurrent ? 'now' : null },
       h('div', { class: 'toolbar' },
         h('h3', null, `Revision ${revision.number}`),
@@ -137,8 +137,8 @@ function history(service, { data, error }) {
         h('span', { class: 'muted' }, when(revision.at), revision.author && ` by ${revision.author}`),
         !revision.isCurrent && app.access.canChange && h('button', {
           type: 'button',
-          onclick: () => openAction({ kind: 'rollBack', id: service.id, revision: revision.number }, `Return to revision ${revision.number}?`),
-        }, 'Return to these settings')),
+          onclick: () => openAction({ kind: 'rollBack', id: service.id, revision: revision.number }, `Roll back to revision ${revision.number}?`),
+        }, 'Roll back to this revision')),
       revision.restoredBy && h('p', { class: 'muted' }, `Restored by ${revision.restoredBy}.`),
       revisionChanges(revision, i === data.history.length - 1)))));
 }

@@ -51,14 +51,14 @@ export function servicesView() {
       heading({ title: 'Services', words: all.length === 0 ? 'The cluster has no services.' : `${count(all.length, 'service')}.` }),
       h('div', { class: 'toolbar' },
         h('input', {
-          type: 'search', class: 'grow', placeholder: 'Filter by name, image, host, port or stack', 'aria-label': 'Filter the services',
+          type: 'search', class: 'grow', placeholder: 'Filter by name, image, host, port or stack', 'aria-label': 'Filter services',
           value: view.filter, oninput: (event) => change({ filter: event.target.value }),
         }),
         h('label', { class: 'check' }, h('input', {
           type: 'checkbox', checked: view.onlyProblems, onchange: (event) => change({ onlyProblems: event.target.checked }),
-        }), 'Only services that change or have problems')),
+        }), 'Only changing or unhealthy services')),
       h('div', { class: 'panel' }, shown.length === 0
-        ? empty(all.length === 0 ? ['Create a service with ', h('code', null, 'swarmctl service create'), '.'] : 'No service matches the filter.')
+        ? empty(all.length === 0 ? ['Create a service with ', h('code', null, 'swarmctl service create'), '.'] : 'No services match the filter.')
         : serviceTable(shown)),
     ],
   };

@@ -50,7 +50,7 @@ export function stackView([name, tab = '']) {
     title: name,
     content: [
       heading({ path, title: name, words: stack ? `${count(stack.services.length, 'service')}. ${progressText(stack)}.` : 'This stack has no services.' }),
-      subtabs('Parts of the stack', ['stacks', name], tab, [['', 'Overview'], ['changes', 'Changes']]),
+      subtabs('Stack sections', ['stacks', name], tab, [['', 'Overview'], ['changes', 'Changes']]),
       tab === 'changes'
         ? panel(null, loaded(polled('changes'), (changes) => changeTable(changes.filter((change) => change.stack === name))))
         : [stack && panel('Services', serviceTable(stack.services.map((service) => ({ ...service, stack: null })))), stackObjects(name)],

@@ -14,7 +14,7 @@ export function taskView([id, tab = '']) {
   const { cluster } = app;
   const task = cluster.tasks.get(id);
   const known = tab ? {} : details(`tasks/${encodeURIComponent(id)}`, task ? JSON.stringify(task) : '');
-  const name = task ? cluster.nameOf(task) : known.data?.name ?? 'Earlier task';
+  const name = task ? cluster.nameOf(task) : known.data?.name ?? 'Previous task';
   const service = cluster.services.get(task?.service);
   const isRunning = task?.state === 'running';
   return {
@@ -26,14 +26,14 @@ export function taskView([id, tab = '']) {
         words: task ? [stateOf(taskState(task)), task.since && [' ', h('span', { class: 'muted' }, lasting(task.since))]]
           : 'This task is no longer running.',
       }),
-      subtabs('Parts of the task', ['tasks', id], tab, [['', 'Overview'], ['logs', 'Logs'], app.access.canChange && isRunning && ['shell', 'Shell']]),
+      subtabs('Task sections', ['tasks', id], tab, [['', 'Overview'], ['logs', 'Logs'], app.access.canChange && isRunning && ['shell', 'Shell']]),
       tab === 'logs' ? logPanel({ task: id }) : tab === 'shell' ? shell(id) : overview(id, task, service, known),
     ],
   };
 }
 
 const shell = (id) => app.access.canChange ? shellPanel(id)
-  : app.access.isKnown && empty('You may look at the cluster, but you may not open shells.');
+  : app.access.isKnown && empty('You have read-only access and cannot open a shell.');
 
 function overview(id, task, service, { data, error }) {
   const node = app.cluster.nodes.get(task?.node);
@@ -46,6 +46,6 @@ function overview(id, task, service, { data, error }) {
       ['Node', node && h('a', { href: to('nodes', node.id) }, node.name)],
       ['Runs', service && h('span', { class: 'mono' }, service.work)],
       ['Restarts', task?.restarts > 0 && `${task.restarts} in a row`],
-      ['Id', h('span', { class: 'mono' }, id)],
+      ['ID', h('span', { class: 'mono' }, id)],
     ])));
 }

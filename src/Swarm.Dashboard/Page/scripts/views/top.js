@@ -9,14 +9,14 @@ import { refresh } from '../refresh.js';
 import { removeSession } from '../session.js';
 
 const themes = { '': 'light', light: 'dark', dark: '' };
-const themeNames = { '': 'Colours of the browser', light: 'Light colours', dark: 'Dark colours' };
+const themeNames = { '': 'System theme', light: 'Light theme', dark: 'Dark theme' };
 
 /** Renders the header: navigation, search and connection status. */
 export function topView(page, isReady) {
   const { value } = window.swarmTheme;
   const { main: tabs, others } = isReady ? findTabs(app.cluster, app.features) : { main: [], others: [] };
   return [
-    h('button', { type: 'button', class: 'skip', onclick: () => document.querySelector('h1')?.focus() }, 'Go to the content'),
+    h('button', { type: 'button', class: 'skip', onclick: () => document.querySelector('h1')?.focus() }, 'Skip to content'),
     h('a', { class: 'brand', href: '#/', 'aria-label': 'Swarm' }, logo(), h('span', null, 'Swarm')),
     h('nav', { class: 'tabs', 'aria-label': 'Pages' }, tabs.map(([name, title, picture]) => h('a', {
       key: title, href: `#/${name}`, 'aria-current': page === name ? 'page' : null,
@@ -27,11 +27,11 @@ export function topView(page, isReady) {
     }, icon('events'), 'More')),
     h('div', { class: 'right' },
       findField(),
-      !app.access.canChange && app.access.isKnown && badge('read only'),
+      !app.access.canChange && app.access.isKnown && badge('read-only'),
       connection(),
       app.access.canSignOut && h('button', { type: 'button', class: 'plain', key: 'sign-out', onclick: signOut }, 'Sign out'),
       h('button', {
-        type: 'button', class: 'plain', title: themeNames[value], 'aria-label': `${themeNames[value]}. Change the colours`,
+        type: 'button', class: 'plain', title: themeNames[value], 'aria-label': `${themeNames[value]}. Switch theme`,
         onclick: () => {
           window.swarmTheme.value = themes[value];
           refresh();
@@ -53,6 +53,6 @@ function signOut() {
 
 function connection() {
   const { problem, isLoaded } = app.cluster;
-  const text = !app.isConnected ? (isLoaded ? 'Connecting again…' : 'Connecting…') : problem ? 'Outdated' : 'Live';
+  const text = !app.isConnected ? (isLoaded ? 'Reconnecting…' : 'Connecting…') : problem ? 'Stale' : 'Live';
   return h('span', { class: `connection ${text === 'Live' ? '' : 'lost'}`, role: 'status', title: problem }, text);
 }

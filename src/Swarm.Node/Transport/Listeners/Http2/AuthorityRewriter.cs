@@ -77,7 +77,7 @@ internal sealed class AuthorityRewriter
         int count = Math.Min(_prefaceRemaining, input.Length);
         if (!input[..count].SequenceEqual(Preface.Slice(Preface.Length - _prefaceRemaining, count)))
         {
-            throw new HpackException("the client does not use HTTP/2");
+            throw new HpackException("the client is not using HTTP/2");
         }
 
         output.Write(input[..count]);
@@ -100,18 +100,18 @@ internal sealed class AuthorityRewriter
         _payloadRemaining = (_frameHeader[0] << 16) | (_frameHeader[1] << 8) | _frameHeader[2];
         if (_payloadRemaining > MaxFrameSize)
         {
-            throw new HpackException("a frame is larger than the limit of the server");
+            throw new HpackException("a frame exceeds the server's maximum frame size");
         }
 
         byte type = _frameHeader[3];
         if (_openStream != 0 && (type != ContinuationFrame || StreamId() != _openStream))
         {
-            throw new HpackException("another frame interrupts a header block");
+            throw new HpackException("a header block was interrupted by another frame");
         }
 
         if (_openStream == 0 && type == ContinuationFrame)
         {
-            throw new HpackException("a CONTINUATION frame follows no HEADERS frame");
+            throw new HpackException("received a CONTINUATION frame without a preceding HEADERS frame");
         }
 
         _passThrough = type is not (HeadersFrame or ContinuationFrame);
@@ -172,7 +172,7 @@ internal sealed class AuthorityRewriter
         int padding = (flags & Padded) != 0 && payload.Length > 0 ? payload[0] : 0;
         return start + padding <= payload.Length
             ? payload[start..^padding]
-            : throw new HpackException("the padding of headers is longer than the frame");
+            : throw new HpackException("the header padding is longer than the frame");
     }
 
     private void WriteBlock(IBufferWriter<byte> output)

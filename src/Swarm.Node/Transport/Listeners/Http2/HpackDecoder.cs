@@ -82,7 +82,7 @@ internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
     {
         if (fieldsBefore > 0 || limit > _maxTableSize)
         {
-            throw new HpackException("the client changed the header table size in a way that is not allowed");
+            throw new HpackException("the client sent an invalid header table size update");
         }
 
         _tableLimit = limit;
@@ -124,7 +124,7 @@ internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
             // No valid integer needs more than four continuation bytes.
             if (block.IsEmpty || shift > 21)
             {
-                throw new HpackException("a number in the headers is incomplete or too large");
+                throw new HpackException("an integer in the headers is truncated or too large");
             }
 
             byte next = block[0];
@@ -141,14 +141,14 @@ internal sealed class HpackDecoder(int maxTableSize, int maxListSize)
     {
         if (block.IsEmpty)
         {
-            throw new HpackException("a string in the headers is incomplete");
+            throw new HpackException("a string in the headers is truncated");
         }
 
         bool huffman = (block[0] & 0x80) != 0;
         int length = ReadInteger(ref block, 7);
         if (length > block.Length || length > maxListSize)
         {
-            throw new HpackException("a string in the headers is incomplete or too long");
+            throw new HpackException("a string in the headers is truncated or too long");
         }
 
         ReadOnlySpan<byte> data = block[..length];
