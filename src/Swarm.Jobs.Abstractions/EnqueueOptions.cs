@@ -30,8 +30,8 @@ public sealed record EnqueueOptions
     public string? Partition { get; init; }
 
     /// <summary>Gets the job's priority among the runnable jobs in its queue. Priority doesn't affect ordering within a group.</summary>
-    /// <value>The priority, or null (the default) to use the kind's <c>JobOptions.Priority</c>.</value>
-    public JobPriority? Priority { get; init; }
+    /// <value>From -1,000 to 1,000; higher priorities start first. Default: null, which uses the kind's <c>JobOptions.Priority</c>.</value>
+    public int? Priority { get; init; }
 
     /// <summary>
     /// Gets the delay before the first attempt. With <see cref="After"/>, or for a batch's final job, the delay starts when the preceding

@@ -25,6 +25,6 @@ public sealed record JobScheduleOptions
     public string? Partition { get; init; }
 
     /// <summary>Gets the priority of the schedule's jobs.</summary>
-    /// <value>Default: null, which uses the kind's <c>JobOptions.Priority</c>.</value>
-    public JobPriority? Priority { get; init; }
+    /// <value>From -1,000 to 1,000; higher priorities start first. Default: null, which uses the kind's <c>JobOptions.Priority</c>.</value>
+    public int? Priority { get; init; }
 }

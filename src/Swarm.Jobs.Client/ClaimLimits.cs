@@ -27,6 +27,9 @@ public static class ClaimLimits
     /// <summary>The maximum number of misfires that a schedule can catch up on.</summary>
     public const int MaxMisfires = 1_000;
 
+    /// <summary>The highest job priority. The lowest is its negative.</summary>
+    public const int MaxPriority = 1_000;
+
     /// <summary>The maximum number of concurrent jobs for a schedule that allows overlap.</summary>
     public const int MaxOverlappingRuns = 10;
 

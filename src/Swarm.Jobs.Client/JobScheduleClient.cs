@@ -95,7 +95,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
             Misfire = (MisfirePolicy)schedule.Rule.Missed,
             Overlap = (OverlapPolicy)schedule.Rule.Overlap,
             Partition = schedule.Job.Partition.Length == 0 ? null : schedule.Job.Partition,
-            Priority = (JobPriority)schedule.Job.Priority,
+            Priority = schedule.Job.Priority,
         };
         ScheduleStatus status = schedule.Status;
         string kind = ClaimIds.GetName(schedule.Work);

@@ -135,7 +135,7 @@ internal sealed record JobPage(ClaimRow Job, bool IsStored, IReadOnlyList<RunRow
 
     public string? Group { get; init; }
 
-    /// <summary>Gets the job's priority, from -1 to 1.</summary>
+    /// <summary>Gets the job's priority, from -1,000 to 1,000.</summary>
     public int Priority { get; init; }
 
     /// <summary>Gets the ID of the schedule that enqueued the job.</summary>

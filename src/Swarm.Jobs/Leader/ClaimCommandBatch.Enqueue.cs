@@ -26,7 +26,7 @@ internal sealed partial class ClaimCommandBatch
         ValidateDelay(sent.DelayMs);
         ValidateDelay(sent.KeepMs);
         ClaimErrors.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
-        ClaimErrors.Require(sent.Priority is >= -1 and <= 1, "the priority is not valid");
+        ClaimErrors.Require(sent.Priority is >= -ClaimLimits.MaxPriority and <= ClaimLimits.MaxPriority, "the priority is not valid");
         ClaimErrors.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
         ClaimErrors.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
         return new JobSpec

@@ -25,7 +25,7 @@ internal static class JobConfiguration
         ["Queue"] = static (options, key) => options.Queue = ReadString(key),
         ["FormerNames"] = static (options, key) => options.FormerNames = ReadNames(key),
         ["MaxConcurrency"] = static (options, key) => options.MaxConcurrency = IsEmpty(key) ? null : ReadInt32(key),
-        ["Priority"] = static (options, key) => options.Priority = ReadPriority(key),
+        ["Priority"] = static (options, key) => options.Priority = ReadInt32(key),
         ["FailedRetention"] = static (options, key) => options.FailedRetention = IsEmpty(key) ? null : ReadDuration(key),
         ["KeepsArgumentsInHistory"] = static (options, key) => options.KeepsArgumentsInHistory = ReadBoolean(key),
         ["MaxJobs"] = static (options, key) => options.MaxJobs = ReadInt32(key),
@@ -54,11 +54,6 @@ internal static class JobConfiguration
                     ReadString(item).Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
                 ),
         ];
-
-    private static JobPriority ReadPriority(IConfigurationSection key) =>
-        Enum.TryParse(ReadString(key), ignoreCase: true, out JobPriority priority) && Enum.IsDefined(priority)
-            ? priority
-            : throw Invalid(key, "must be Low, Normal or High");
 
     private static JobRate? ReadRate(IConfigurationSection key)
     {

@@ -23,9 +23,9 @@ public sealed class JobOptions
     public int? MaxConcurrency { get; set; }
 
     /// <summary>Gets or sets the priority of jobs and schedules that do not specify one.</summary>
-    /// <value>Default: <see cref="JobPriority.Normal"/>. Failure handlers always run at normal priority.</value>
+    /// <value>Default: 0. From -1,000 to 1,000; higher priorities start first. Failure handlers always run at priority 0.</value>
     /// <remarks>The process that enqueues the job or sets the schedule applies it, so set it on senders too.</remarks>
-    public JobPriority Priority { get; set; }
+    public int Priority { get; set; }
 
     /// <summary>Gets the retry options for failed attempts.</summary>
     public JobRetryOptions Retry { get; private set; } = new();
@@ -109,7 +109,7 @@ public sealed class JobOptions
         ClaimArguments.CheckOption(this, kind, Retention, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay);
         ClaimArguments.CheckOption(this, kind, MaxJobs, 1, ClaimLimits.MaxClaims);
         ClaimArguments.CheckOption(this, kind, MaxConcurrency ?? 1, 1, int.MaxValue, nameof(MaxConcurrency));
-        ClaimArguments.CheckOption(this, kind, (int)Priority, (int)JobPriority.Low, (int)JobPriority.High, nameof(Priority));
+        ClaimArguments.CheckOption(this, kind, Priority, -ClaimLimits.MaxPriority, ClaimLimits.MaxPriority);
         if (FailedRetention is { } failed)
         {
             ClaimArguments.CheckOption(this, kind, failed, TimeSpan.FromSeconds(1), ClaimLimits.MaxDelay, nameof(FailedRetention));

@@ -135,7 +135,7 @@ public sealed class FakeJobs
             OnConflict = enqueue.ReplacesWaiting ? OnConflict.Replace : OnConflict.Keep,
             Group = job.Group.Length == 0 ? null : job.Group,
             Partition = job.Partition.Length == 0 ? null : job.Partition,
-            Priority = (JobPriority)job.Priority,
+            Priority = job.Priority,
             Delay = TimeSpan.FromMilliseconds(job.DelayMs),
             RunAt = job.RunAtMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
             After = ToJobId(enqueue.After),

@@ -183,17 +183,34 @@ public sealed class JobLimitTests : IDisposable
     {
         Start(static limits => limits.Rate = JobRate.PerSecond(1), seconds: 0.1);
         _world.Call(0, static c => c.Mails.PauseAsync());
-        _world.Enqueue("low", new() { Priority = JobPriority.Low, Group = "g" });
-        _world.Enqueue("high after low", new() { Priority = JobPriority.High, Group = "g" });
+        _world.Enqueue("low", new() { Priority = -1, Group = "g" });
+        _world.Enqueue("high after low", new() { Priority = 1, Group = "g" });
         _world.Enqueue("normal 1", new() { Partition = "a" });
         _world.Enqueue("normal 2", new() { Partition = "a" });
-        _world.Enqueue("high 1", new() { Priority = JobPriority.High, Partition = "b" });
-        _world.Enqueue("high 2", new() { Priority = JobPriority.High, Partition = "b" });
+        _world.Enqueue("high 1", new() { Priority = 1, Partition = "b" });
+        _world.Enqueue("high 2", new() { Priority = 1, Partition = "b" });
 
         _world.Call(0, static c => c.Mails.ResumeAsync());
         _world.RunFor(10);
 
         Assert.Equal(["high 1", "high 2", "normal 1", "normal 2", "low", "high after low"], Started);
+    }
+
+    [Fact]
+    public void Priorities_AcrossTheWholeRange_StartHighestFirst()
+    {
+        int[] priorities = [0, -1_000, 5, 1_000, -2, 2, 4];
+        Start(static limits => limits.MaxConcurrency = 1, seconds: 0.1);
+        _world.Call(0, static c => c.Mails.PauseAsync());
+        foreach (int priority in priorities)
+        {
+            _world.Enqueue($"{priority}", new() { Priority = priority, Partition = $"p{priority % 2}" });
+        }
+
+        _world.Call(0, static c => c.Mails.ResumeAsync());
+        _world.RunFor(10);
+
+        Assert.Equal(priorities.OrderDescending().Select(static priority => $"{priority}"), Started);
     }
 
     [Fact]

@@ -90,7 +90,7 @@ public sealed class JobPipelineTests : IDisposable
     public void FormatVersion1_KeepsItsNames_AndEveryOption()
     {
         string options = """
-            {"isKeyGenerated":true,"uniqueUntil":"Started","onConflict":"Replace","group":"g","partition":"p","priority":"High",
+            {"isKeyGenerated":true,"uniqueUntil":"Started","onConflict":"Replace","group":"g","partition":"p","priority":1,
             "delay":"00:00:02","runAt":"2030-01-01T00:00:00+00:00","after":"mail:a/b","headers":{"Tenant":"acme"},"retention":"00:05:00",
             "maxJobs":9,"traceParent":"t","enqueueId":7}
             """.ReplaceLineEndings("");

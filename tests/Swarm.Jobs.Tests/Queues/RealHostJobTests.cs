@@ -111,7 +111,7 @@ public sealed class RealHostJobTests : IDisposable
 
         Assert.Equal("media", options.Queue);
         Assert.Equal(["a", "b"], options.FormerNames);
-        Assert.True(Read(("MaxConcurrency", "2"), ("Priority", "high")) is { MaxConcurrency: 2, Priority: JobPriority.High });
+        Assert.True(Read(("MaxConcurrency", "2"), ("Priority", "-7")) is { MaxConcurrency: 2, Priority: -7 });
         Assert.Equal(
             [30, 1, 120, 60],
             new[]

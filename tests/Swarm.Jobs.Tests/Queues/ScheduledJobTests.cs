@@ -222,7 +222,7 @@ public sealed class ScheduledJobTests : IDisposable
             node.AddJob<Mail, MailHandler>()
                 .AddJobQueue("default", static queue => queue.Concurrency = 1)
                 .AddSchedule("a", EachMinute, new Mail("a"))
-                .AddSchedule("b", EachMinute, new Mail("b"), new() { Priority = JobPriority.High, Partition = "eu" });
+                .AddSchedule("b", EachMinute, new Mail("b"), new() { Priority = 1, Partition = "eu" });
         _world.Start(hosts: 1).RunFor(70);
 
         _world.Application = static node => node.AddJob<Mail, MailHandler>().AddSchedule("a", EachMinute, new Mail("new"));

@@ -59,11 +59,11 @@ public sealed class SharedQueueHostTests : IDisposable
     {
         _world.Application = static node =>
             node.AddJobQueue("default", static queue => queue.Concurrency = 1)
-                .AddJob<Mail, MailHandler>(static job => job.Priority = JobPriority.High)
+                .AddJob<Mail, MailHandler>(static job => job.Priority = 1)
                 .AddSchedule("declared", "@every 24h", new Mail("a"));
         _world.Start(hosts: 1).Send(0, new ClaimCommand { Queue = "default", Pause = new() });
         _world.Call(0, static c => c.Schedules.SetAsync("set", "@every 24h", new Mail("b")));
-        _world.Enqueue("normal", new() { Priority = JobPriority.Normal });
+        _world.Enqueue("normal", new() { Priority = 0 });
         _world.Enqueue("high");
 
         _world.Send(0, new ClaimCommand { Queue = "default", Resume = new() });
@@ -71,7 +71,7 @@ public sealed class SharedQueueHostTests : IDisposable
 
         Assert.Equal("high", _world.Mails[0].To);
         IReadOnlyList<JobScheduleInfo> schedules = _world.Call(0, static c => c.Schedules.ListAsync());
-        Assert.Equal(2, schedules.Count(static s => s is { Queue: "default", Options.Priority: JobPriority.High }));
+        Assert.Equal(2, schedules.Count(static s => s is { Queue: "default", Options.Priority: 1 }));
     }
 
     [Fact]

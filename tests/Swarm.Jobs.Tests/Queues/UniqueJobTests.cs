@@ -287,7 +287,8 @@ public sealed class UniqueJobTests : IDisposable
             new() { UniqueUntil = UniqueUntil.Started },
             new() { RunAt = DateTimeOffset.MaxValue },
             new() { RunAt = DateTimeOffset.UnixEpoch, Delay = TimeSpan.FromSeconds(1) },
-            new() { Priority = (JobPriority)2 },
+            new() { Priority = 1_001 },
+            new() { Priority = -1_001 },
             new() { Partition = "" },
             new() { After = "b" },
             new()

@@ -460,7 +460,7 @@ internal sealed partial class SimulatedShop
                 {
                     UniqueKey = $"{key}-{step.Kind}",
                     RunAt = time,
-                    Priority = step.Kind == StepKind.Low ? JobPriority.Low : JobPriority.High,
+                    Priority = step.Kind == StepKind.Low ? -1 : 1,
                 });
             _shop._promisedByTheClock.UnionWith(results.Select(static result => result.Id));
 

@@ -201,7 +201,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             IsKeyGenerated = options.UniqueKey is null,
             Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
             Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
-            Priority = (int)(options.Priority ?? queue.Options.Priority),
+            Priority = options.Priority ?? queue.Options.Priority,
             Arguments = data,
             Headers = HeaderCodec.Write(options.Headers),
             DelayMs = (long)Math.Ceiling(Math.Max(0, options.Delay.TotalMilliseconds)),
@@ -257,7 +257,8 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
             { Batch: { } batch } when GetClaimId(batch.Id).Length == 0 => $"'{batch.Id}' is not a batch id. Get the batch from IJobBatches",
             _ when !Enum.IsDefined(options.UniqueUntil) || !Enum.IsDefined(options.OnConflict) =>
                 "Use defined values for UniqueUntil and OnConflict",
-            { Priority: { } priority } when !Enum.IsDefined(priority) => "Use a defined value for Priority",
+            { Priority: < -ClaimLimits.MaxPriority or > ClaimLimits.MaxPriority } =>
+                $"Priority must be from -{ClaimLimits.MaxPriority} to {ClaimLimits.MaxPriority}",
             _ => null,
         };
         if (problem is not null)

@@ -23,7 +23,7 @@ internal static class OutboxFormat
             OnConflict = enqueue.ReplacesWaiting ? OnConflict.Replace : OnConflict.Keep,
             Group = NullIfEmpty(job.Group),
             Partition = NullIfEmpty(job.Partition),
-            Priority = (JobPriority)job.Priority,
+            Priority = job.Priority,
             Delay = TimeSpan.FromMilliseconds(job.DelayMs),
             RunAt = job.RunAtMs == 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
             After = enqueue.After.Split('/', 3) is [_, var kind, var key] ? JobId.Create(kind, key) : null,
@@ -86,7 +86,7 @@ internal static class OutboxFormat
                 IsKeyGenerated = options.IsKeyGenerated,
                 Group = options.Group ?? "",
                 Partition = options.Partition ?? "",
-                Priority = (int)options.Priority,
+                Priority = options.Priority,
                 DelayMs = (long)options.Delay.TotalMilliseconds,
                 RunAtMs = options.RunAt?.ToUnixTimeMilliseconds() ?? 0,
                 Headers = HeaderCodec.Write(options.Headers),
@@ -119,7 +119,7 @@ internal sealed class OutboxJobOptions
 
     public string? Partition { get; set; }
 
-    public JobPriority Priority { get; set; }
+    public int Priority { get; set; }
 
     public TimeSpan Delay { get; set; }
 

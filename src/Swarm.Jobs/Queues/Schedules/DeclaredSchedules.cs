@@ -36,7 +36,7 @@ internal sealed class DeclaredSchedules(IServiceProvider services)
                 {
                     Arguments = entry.Job is TJob job ? kind.Serialize(job) : ByteString.Empty,
                     Partition = entry.Options.Partition ?? "",
-                    Priority = (int)(entry.Options.Priority ?? kind.Options.Priority),
+                    Priority = entry.Options.Priority ?? kind.Options.Priority,
                     KeepMs = (long)kind.Options.Retention.TotalMilliseconds,
                 },
             };

@@ -65,7 +65,8 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
             { Partition: { } partition } when !ClaimIds.IsValidKey(partition) =>
                 $"use a Partition of 1 to {ClaimLimits.MaxKeyLength} characters, without control characters",
             _ when !Enum.IsDefined(options.Misfire) || !Enum.IsDefined(options.Overlap) => "use defined values for Misfire and Overlap",
-            { Priority: { } priority } when !Enum.IsDefined(priority) => "use a defined value for Priority",
+            { Priority: < -ClaimLimits.MaxPriority or > ClaimLimits.MaxPriority } =>
+                $"set Priority from -{ClaimLimits.MaxPriority} to {ClaimLimits.MaxPriority}",
             _ => null,
         };
         if (error is not null)

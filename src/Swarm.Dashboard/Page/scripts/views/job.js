@@ -12,7 +12,6 @@ import { badge, empty, facts, heading, loaded, meter, stateOf } from '../parts/b
 import { errorOf, foreign, jobLink, section, timeOf, workLink } from '../parts/jobs.js';
 import { to, withQuery } from '../router.js';
 
-const priorities = { [-1]: 'low', 1: 'high' };
 
 const code = (text, label) => h('pre', { tabindex: '0', role: 'group', 'aria-label': label }, text);
 
@@ -61,7 +60,7 @@ function about(work, { job, queue, group, priority, schedule, after, batch, batc
     ['Failed attempts', job.failures && number(job.failures)],
     ['Partition', job.partition && h('a', { href: withQuery(to('work', work, 'waiting'), { partition: job.partition }) }, foreign(job.partition))],
     ['Group', foreign(group)],
-    ['Priority', priorities[priority]],
+    ['Priority', priority ? String(priority) : undefined],
     ['Schedule', schedule && h('a', { href: to('schedules', schedule) }, foreign(schedule))],
     ['Runs after', after && jobLink(after.work, after.id)],
     ['Member of batch', batch && jobLink(batch.work, batch.id)],
