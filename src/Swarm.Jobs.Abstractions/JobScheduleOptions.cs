@@ -5,8 +5,11 @@ namespace Swarm.Jobs;
 public sealed record JobScheduleOptions
 {
     /// <summary>Gets the IANA or Windows time zone of the cron expression, such as <c>Europe/Vienna</c>.</summary>
-    /// <value>Default: <c>UTC</c>. <c>Local</c> is the leader's local time zone, so all hosts must have the same one.</value>
-    public string TimeZone { get; init; } = "UTC";
+    /// <value>
+    /// Default: null, which uses the time zone passed to <c>UseCronDialect</c>, or else UTC. <c>Local</c> is the leader's local time zone, so
+    /// all hosts must have the same one.
+    /// </value>
+    public string? TimeZone { get; init; }
 
     /// <summary>Gets what happens to occurrences that are missed during an outage.</summary>
     /// <value>Default: <see cref="MisfirePolicy.RunOnce"/>.</value>

@@ -290,6 +290,32 @@ public sealed class ScheduleTests : IDisposable
     }
 
     [Fact]
+    public void DefaultTimeZone_AppliesToSchedulesWithoutOne()
+    {
+        _world.Application = static node =>
+            node.AddJob<Mail, MailHandler>()
+                .AddSchedule("declared", "0 12 * * *", new Mail("declared"))
+                .UseCronDialect(CronDialect.Hangfire, "Asia/Tokyo");
+        _world.Start(hosts: 1);
+
+        Set("set", "0 12 * * *");
+        Set("explicit", "0 12 * * *", new() { TimeZone = "UTC" });
+
+        Assert.Equal(3, Find("declared")!.NextTime?.UtcDateTime.Hour);
+        Assert.Equal(3, Find("set")!.NextTime?.UtcDateTime.Hour);
+        Assert.Equal(12, Find("explicit")!.NextTime?.UtcDateTime.Hour);
+    }
+
+    [Fact]
+    public void DefaultTimeZone_UnknownOrConflicting_IsRejected()
+    {
+        var node = new ServiceCollection().AddSwarmNode().UseCronDialect(CronDialect.Quartz);
+
+        Assert.Throws<ArgumentException>("timeZone", () => node.UseCronDialect(CronDialect.Quartz, "Mars"));
+        Assert.Throws<InvalidOperationException>(() => node.UseCronDialect(CronDialect.Quartz, "Asia/Tokyo"));
+    }
+
+    [Fact]
     public void ScheduleThatNeverFires_IsHealthy_AndReportsItsTriggeredRun()
     {
         _world.OnMail = static run => run.WorkAsync(5);

@@ -6,7 +6,8 @@ namespace Swarm.Jobs;
 
 /// <summary>Validates an application's schedules, and picks the dialect to store with each one. Immutable.</summary>
 /// <param name="Dialect">The application's dialect, or null to accept only unambiguous expressions.</param>
-internal sealed record ScheduleParser(CronDialect? Dialect)
+/// <param name="TimeZone">The time zone of schedules that do not specify one.</param>
+internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "UTC")
 {
     // The calendar repeats every 28 years. A fixed window keeps the verdict independent of the clock.
     private static readonly DateTimeOffset CycleStart = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -22,7 +23,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
     public static void Check(string id, string cron, JobScheduleOptions options)
     {
         CheckArguments(id, cron, options);
-        if (Array.TrueForAll(Enum.GetValues<CronDialect>(), dialect => Read(cron, dialect, options.TimeZone) is null))
+        if (Array.TrueForAll(Enum.GetValues<CronDialect>(), dialect => Read(cron, dialect, options.TimeZone ?? "UTC") is null))
         {
             // Throws the error of the most likely dialect.
             _ = new ScheduleParser(Dialect: null).Parse(id, cron, options);
@@ -33,11 +34,12 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
     public ScheduleRule Parse(string id, string cron, JobScheduleOptions options)
     {
         CheckArguments(id, cron, options);
+        string timeZone = options.TimeZone ?? TimeZone;
 
         // An interval has no dialect, and must not restart when the application selects one.
         bool isInterval = cron.StartsWith("@every ", StringComparison.OrdinalIgnoreCase);
-        CronDialect dialect = isInterval ? CronDialect.Unix : Dialect ?? Infer(id, cron, options.TimeZone);
-        if (!CronRule.TryParse(cron, dialect, options.TimeZone, default, out _, out string? error))
+        CronDialect dialect = isInterval ? CronDialect.Unix : Dialect ?? Infer(id, cron, timeZone);
+        if (!CronRule.TryParse(cron, dialect, timeZone, default, out _, out string? error))
         {
             throw Invalid(id, error);
         }
@@ -46,7 +48,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
         {
             Expression = cron,
             Dialect = (ScheduleRule.Types.Dialect)dialect,
-            TimeZone = options.TimeZone,
+            TimeZone = timeZone,
             Missed = (ScheduleRule.Types.Missed)options.Misfire,
             MaxMissed = options.Misfire == MisfirePolicy.RunAll ? (uint)options.MaxMisfires : 0,
             Overlap = (ScheduleRule.Types.Overlap)options.Overlap,
@@ -56,7 +58,11 @@ internal sealed record ScheduleParser(CronDialect? Dialect)
     private static void CheckArguments(string id, string cron, JobScheduleOptions options)
     {
         ClaimArguments.CheckKey(cron);
-        ClaimArguments.CheckKey(options.TimeZone);
+        if (options.TimeZone is not null)
+        {
+            ClaimArguments.CheckKey(options.TimeZone);
+        }
+
         string? error = options switch
         {
             { MaxMisfires: < 1 or > ClaimLimits.MaxMisfires } => $"set MaxMisfires from 1 to {ClaimLimits.MaxMisfires}",

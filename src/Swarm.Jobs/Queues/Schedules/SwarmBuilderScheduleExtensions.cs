@@ -12,13 +12,17 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmBuilderScheduleExtensions
 {
     /// <summary>Selects how this application's job schedules interpret cron expressions. Call it before or after adding them.</summary>
+    /// <param name="builder">The node's builder.</param>
+    /// <param name="dialect">The scheduler that the expressions were written for.</param>
+    /// <param name="timeZone">The default for <see cref="JobScheduleOptions.TimeZone"/>: an IANA or Windows id, or <c>Local</c>.</param>
     /// <remarks>
     /// Without a dialect, an expression on which the dialects disagree is rejected, at startup or when it is set. Stored schedules keep
-    /// their dialect until they are set or declared again.
+    /// their dialect and time zone until they are set or declared again.
     /// </remarks>
     /// <exception cref="ArgumentOutOfRangeException">The dialect is undefined.</exception>
-    /// <exception cref="InvalidOperationException">A different dialect is already selected.</exception>
-    public static ISwarmBuilder UseCronDialect(this ISwarmBuilder builder, CronDialect dialect)
+    /// <exception cref="ArgumentException">The time zone is unknown.</exception>
+    /// <exception cref="InvalidOperationException">A different dialect or time zone is already selected.</exception>
+    public static ISwarmBuilder UseCronDialect(this ISwarmBuilder builder, CronDialect dialect, string timeZone = "UTC")
     {
         ArgumentNullException.ThrowIfNull(builder);
         if (!Enum.IsDefined(dialect))
@@ -26,12 +30,20 @@ public static class SwarmBuilderScheduleExtensions
             throw new ArgumentOutOfRangeException(nameof(dialect));
         }
 
-        if (GetRegistered<ScheduleParser>(builder).FirstOrDefault() is { } earlier && earlier.Dialect != dialect)
+        if (!CronRule.TryParse("* * * * *", CronDialect.Unix, ClaimArguments.CheckKey(timeZone), default, out _, out string? error))
         {
-            throw new InvalidOperationException($"The cron dialect is already {earlier.Dialect}. Remove one of the UseCronDialect calls.");
+            throw new ArgumentException($"The default time zone is not valid: {error}.", nameof(timeZone));
         }
 
-        builder.Services.TryAddSingleton(new ScheduleParser(dialect));
+        var parser = new ScheduleParser(dialect, timeZone);
+        if (GetRegistered<ScheduleParser>(builder).FirstOrDefault() is { } earlier && earlier != parser)
+        {
+            throw new InvalidOperationException(
+                $"The cron dialect is already {earlier.Dialect}, in the time zone {earlier.TimeZone}. Remove one of the UseCronDialect calls."
+            );
+        }
+
+        builder.Services.TryAddSingleton(parser);
         return builder;
     }
 
