@@ -9,7 +9,7 @@ public static class SwarmClientJobExtensions
     extension(SwarmClient client)
     {
         /// <summary>Gets the operations that list all work, and control keyed work, leader-only work and locks.</summary>
-        public WorkOperations Work => new(client);
+        public IWorkManager Work => new WorkManager(client);
 
         /// <summary>Gets a manager that finds, awaits and changes jobs. Reuse it to batch and order concurrent calls.</summary>
         public IJobManager Jobs => JobConnection.Create(client).CreateManager();

@@ -26,6 +26,7 @@ public static class JobServiceCollectionExtensions
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, JobsFeature>());
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<LeaseOptions>, LeaseOptions.Validator>());
         builder.Services.AddOptions<LeaseOptions>().ValidateOnStart();
+        builder.Services.TryAddSingleton(static s => s.GetRequiredService<SwarmClient>().Work);
         return builder;
     }
 

@@ -11,7 +11,7 @@ namespace Swarm.Dashboard.Details;
 /// <summary>Reads job kinds, keyed work, leader-only work and locks on behalf of one user. Thread-safe.</summary>
 /// <param name="client">The client used to query the leader.</param>
 /// <param name="privacy">Controls what the user may see.</param>
-internal sealed class WorkReader(WorkOperations client, JobPrivacy privacy)
+internal sealed class WorkReader(IWorkManager client, JobPrivacy privacy)
 {
     private const int MaxClaimsOfState = 100;
 

@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests <c>swarmctl work</c> and <see cref="WorkOperations"/>. No controller runs, so only the commands change claims.</summary>
+/// <summary>Tests <c>swarmctl work</c> and <see cref="IWorkManager"/>. No controller runs, so only the commands change claims.</summary>
 public sealed class WorkCommandTests
 {
     [Fact]
