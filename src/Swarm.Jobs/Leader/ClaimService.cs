@@ -83,11 +83,9 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         bool hasWrites = false;
         await _loop.Mailbox.RunAsync(async () =>
         {
-            await (
-                _streams.CanDelay(request.Commands)
-                    ? SubmitWithNextCallAsync(Execute, context.CancellationToken)
-                    : SubmitAsync(Execute, context.CancellationToken)
-            );
+            // Sharing a log entry saves a round of replication. A lone manager has none to save, and would only slow the next job down.
+            bool canDelay = _feature.Managers.Members.Count > 1 && _streams.CanDelay(request.Commands);
+            await (canDelay ? SubmitWithNextCallAsync(Execute, context.CancellationToken) : SubmitAsync(Execute, context.CancellationToken));
             foreach ((ClaimCommand command, ClaimResult result) in request.Commands.Zip(results.Results))
             {
                 if (result.Code == 0)
