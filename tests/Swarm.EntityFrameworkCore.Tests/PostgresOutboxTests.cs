@@ -15,6 +15,7 @@ public sealed class PostgresOutboxTests : OutboxTests
     private const string Programs = "/usr/lib/postgresql";
 
     private bool _runs;
+    private string _user = "postgres";
 
     private string Data => Path.Combine(Folder.FullName, "data");
 
@@ -50,8 +51,38 @@ public sealed class PostgresOutboxTests : OutboxTests
             }
         );
 
+    [Fact]
+    public async Task RowLevelSecurityOnTheOutbox_FailsBeforeTheCommit_UntilItIsDisabled()
+    {
+        await AsSuperuserAsync(
+            """
+            CREATE ROLE app LOGIN;
+            GRANT USAGE ON SCHEMA shop TO app;
+            GRANT ALL ON shop.swarm_job_outbox TO app;
+            ALTER TABLE shop.swarm_job_outbox ENABLE ROW LEVEL SECURITY;
+            CREATE POLICY tenant ON shop.swarm_job_outbox USING (current_setting('app.tenant', true) IS NOT NULL);
+            """
+        );
+
+        Exception error = await Assert.ThrowsAsync<InvalidOperationException>(EnqueueAsync);
+        Assert.Contains("Row-level security", error.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<InvalidOperationException>(EnqueueAsync);
+
+        await AsSuperuserAsync("ALTER TABLE shop.swarm_job_outbox DISABLE ROW LEVEL SECURITY");
+        await EnqueueAsync();
+
+        Task EnqueueAsync() => UseAsync(static (_, jobs) => jobs.EnqueueAsync(new Mail("a")));
+
+        async Task AsSuperuserAsync(string sql)
+        {
+            _user = "postgres";
+            await UseAsync((db, _) => db.Database.ExecuteSqlRawAsync(sql));
+            _user = "app";
+        }
+    }
+
     protected override void UseDatabase(DbContextOptionsBuilder options) =>
-        options.UseNpgsql($"Host={Data};Username=postgres;Database=shop");
+        options.UseNpgsql($"Host={Data};Username={_user};Database=shop");
 
     protected override async Task StartDatabaseAsync()
     {
