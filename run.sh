@@ -72,7 +72,7 @@ show_balancer() {
 
   "$program" --once || exit 1
   [ ! -e /proc/net/ip_vs ] || exit 0
-  echo "This kernel has no IPVS. Starting a separate kernel that has it."
+  echo "This kernel does not support IPVS. Starting a User-Mode Linux kernel that does."
   need user-mode-linux linux.uml kmod modprobe || exit 1
   exec eng/labs/kernel-lab.sh -m 1G -t 120 -- "$program" --once
 }

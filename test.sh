@@ -212,11 +212,11 @@ run_levels() {
       fi
       run "$level-$project${filter:+-$1}" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
     done
-    [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the level $level has no tests."
+    [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the $level suite has no tests."
   done
   # Without root, Swarm.Wine.Tests has already skipped its tests and reported why.
   if [[ ${levels[1]:-} = Long && -z ${filter[*]} && " ${projects[*]} " = *" Swarm.Wine.Tests "* && $(id -u) = 0 ]]; then run_under_wine; fi
-  [ "$(counted)" -gt "$start" ] || fail "'$1' has no tests in the levels that ran. Add --smoke or --all."
+  [ "$(counted)" -gt "$start" ] || fail "'$1' has no tests in the suites that ran. Add --smoke or --all."
 }
 
 if [ "${levels[1]:-}" = Long ]; then
@@ -241,7 +241,7 @@ if ! need_dotnet || ! build; then
 fi
 
 if $net11 && ! need_net11; then
-  fail "the download of .NET 11 failed."
+  fail "failed to download .NET 11."
   finish
 fi
 

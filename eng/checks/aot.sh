@@ -44,7 +44,7 @@ node=$!
 trap 'kill $node 2>/dev/null; wait $node 2>/dev/null; rm -rf "$state"' EXIT
 nodes() { artifacts/aot/swarmctl/swarmctl --socket "$socket" node ls; }
 for _ in $(seq 300); do nodes >/dev/null 2>&1 && break; sleep 0.1; done
-nodes || { echo "swarmctl node ls: fails"; tail "$state/log"; exit 1; }
+nodes || { echo "swarmctl node ls failed"; tail "$state/log"; exit 1; }
 
 # The message attributes must survive trimming, because they define the JSON that the Docker CLI sees.
 api=$(curl -sS --max-time 60 --unix-socket "$state/docker.sock" http://docker/v1.50/nodes 2>&1)
@@ -52,4 +52,4 @@ grep -qF '"Spec":{"Labels":{},"Role":"manager","Availability":"active"}' <<<"$ap
 echo "swarmd --docker-api: works"
 runs=20 TIMEFORMAT='%U %S'
 { time for ((i = 0; i < runs; i++)); do nodes >/dev/null; done; } 2>&1 |
-  awk -v runs=$runs '{ printf "swarmctl node ls: %.0f ms of processor time (average of %d runs)\n", ($1 + $2) * 1000 / runs, runs }'
+  awk -v runs=$runs '{ printf "swarmctl node ls: %.0f ms of CPU time (average of %d runs)\n", ($1 + $2) * 1000 / runs, runs }'

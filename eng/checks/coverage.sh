@@ -15,4 +15,4 @@ dotnet dotnet-coverage collect --nologo --settings eng/checks/coverage.config --
 dotnet reportgenerator -reports:"$out/cobertura.xml" -targetdir:"$out" '-reporttypes:Html;TextSummary' -verbosity:Error
 echo
 grep -E '^  Line coverage|^(Swarm|swarm)' "$out/Summary.txt" | tr -s ' ' | awk '{ value = $NF; $NF = ""; printf "%-28s %7s\n", $0, value }'
-echo "The lines are in $out/index.html."
+echo "The line coverage report is in $out/index.html."

@@ -27,7 +27,7 @@ if [ -z "${KERNEL_LAB:-}" ]; then
   failed=0
   for part in "${parts[@]}"; do
     echo "==== $part"
-    eng/labs/kernel-lab.sh -m 4G -t 7200 -- "$root/eng/checks/docker-workers.sh" "$part" || { echo "Error: the part '$part' failed." >&2; failed=1; }
+    eng/labs/kernel-lab.sh -m 4G -t 7200 -- "$root/eng/checks/docker-workers.sh" "$part" || { echo "Error: part '$part' failed." >&2; failed=1; }
   done
   exit $failed
 fi
@@ -63,7 +63,7 @@ api() { engine_curl "$(engine_of "$1")" "$3" -X "$2" -H 'Content-Type: applicati
 # join HOST MANAGER TOKEN: joins an engine to a swarm.
 join() {
   api "$1" POST /swarm/join "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"$network.$1\",\"RemoteAddrs\":[\"$2\"],\"JoinToken\":\"$3\"}" ||
-    die "the engine of host-$1 did not join"
+    die "the engine on host-$1 did not join"
 }
 
 # start_load RATE ADDRESS...: requests a page continuously.
@@ -93,7 +93,7 @@ start_manager() { # ARGUMENT...: our manager runs outside the hosts and takes no
   executor=docker
   eventually "the manager responds" responds
   # While a container starts, an engine on this kernel can miss several heartbeats.
-  ctl cluster update default --heartbeatperiod 60s >/dev/null || die "the cluster was not updated"
+  ctl cluster update default --heartbeatperiod 60s >/dev/null || die "failed to update the cluster"
 }
 
 test_workers() {
@@ -106,8 +106,8 @@ test_workers() {
   join 2 "$remote" "$token"
   eventually "three nodes are READY" nodes_ready 3
 
-  say "Publish a port of a service on host-1, and request its page from host-2"
-  ctl network create both --attachable || die "the network was not created"
+  say "Run a service with a published port on host-1, and request its page through host-2"
+  ctl network create both --attachable || die "failed to create the network"
   attend service create --name web --image swarm-test:latest --no-resolve-image --args web --network both --publish 30000:80 \
     --constraint node.hostname==host-1 --wait --wait-timeout "${limit}s" || die "the service did not start"
   eventually "host-2 responds" curl -sf --max-time 60 "http://$network.2:30000/"
@@ -115,13 +115,13 @@ test_workers() {
   sleep 10
   stop_load || die "requests to host-2 failed"
 
-  say "Replace the worker on host-2 by a node of this project"
+  say "Replace the worker on host-2 with a swarmd node"
   api 2 POST '/swarm/leave?force=true'
   start_node_on 2 --join-addr "$remote" --join-token "$token" --docker-gossip
   eventually "three nodes are READY" nodes_ready 3
-  eventually "our node responds for the container on the Docker worker" curl -sf --max-time 60 "http://$network.2:30000/"
+  eventually "our node routes to the container on the Docker worker" curl -sf --max-time 60 "http://$network.2:30000/"
 
-  say "Look up names across both kinds of workers"
+  say "Resolve names across both kinds of workers"
   attend service create --name ours --image swarm-test:latest --no-resolve-image --network both --constraint node.hostname==node-2 \
     --wait --wait-timeout "${limit}s" || die "the service did not start"
   eventually "a container on our node reaches web" finds 2 ours web
@@ -139,7 +139,7 @@ measure() {
   # Retry until the other side is listening.
   speed=$(in_container 1 "$first" sh -c "while start=\$(cat /proc/uptime); ! dd if=/dev/zero bs=64k count=640 2>/dev/null | nc $address 5001; do sleep 1; done; echo at \$start; echo at \$(cat /proc/uptime)" | awk -v bytes=$bytes '$1 == "at" { if (start) print int(bytes * 8 / 1000000 / ($2 - start)); start = $2 }')
   wait $!
-  [ -n "$latency" ] && [ -n "$speed" ] || die "the containers do not reach each other"
+  [ -n "$latency" ] && [ -n "$speed" ] || die "the containers cannot reach each other"
   printf '| %-24s | %8s ms | %6d Mbit/s |\n' "$1" "$latency" "$speed"
 }
 
@@ -150,26 +150,26 @@ is_encrypted() { [ "$(on_host "$1" ip -s xfrm state | grep -cE '^[[:space:]]+[0-
 
 # measure_ours SERVICE TEXT SUBNET [ARGUMENT...]: creates a network and a service, and measures traffic between its containers.
 measure_ours() {
-  ctl network create "$1" --subnet "10.$3.0.0/24" "${@:4}" || die "the network was not created"
+  ctl network create "$1" --subnet "10.$3.0.0/24" "${@:4}" || die "failed to create the network"
   ctl service create --detach --name "$1" --mode global --image swarm-test:latest --no-resolve-image --network "$1" \
-    --constraint node.hostname!=node-9 || die "no service"
-  eventually "both containers run" both_run "$1"
+    --constraint node.hostname!=node-9 || die "failed to create the service"
+  eventually "both containers are running" both_run "$1"
   measure "$2" "$1" "^10[.]$3[.]" >>"$state/speed"
 }
 
 test_speed() {
   say "Start two Docker Engines with their own swarm and overlay network"
   start_engines 2 --storage-driver overlay2
-  api 1 POST /swarm/init "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"$network.1\"}" >/dev/null || die "the engine created no swarm"
+  api 1 POST /swarm/init "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"$network.1\"}" >/dev/null || die "the engine failed to create a swarm"
   join 2 "$network.1:2377" "$(api 1 GET /swarm | jq -r .JoinTokens.Worker)"
-  api 1 POST /networks/create '{"Name":"theirs","Driver":"overlay","IPAM":{"Config":[{"Subnet":"10.71.0.0/24"}]}}' >/dev/null || die "no network"
+  api 1 POST /networks/create '{"Name":"theirs","Driver":"overlay","IPAM":{"Config":[{"Subnet":"10.71.0.0/24"}]}}' >/dev/null || die "failed to create the network"
   api 1 POST /services/create '{"Name":"peer","Mode":{"Global":{}},"TaskTemplate":{"ContainerSpec":{"Image":"swarm-test:latest"},"Networks":[{"Target":"theirs"}]}}' \
-    >/dev/null || die "the service was not created"
-  eventually "both containers run" both_run peer
+    >/dev/null || die "failed to create the service"
+  eventually "both containers are running" both_run peer
   measure "Docker's overlay" peer '^10[.]71[.]' >"$state/speed"
   for n in 2 1; do api "$n" POST '/swarm/leave?force=true'; done
 
-  say "Connect the same engines with nodes of this project"
+  say "Connect the same engines with swarmd nodes"
   start_manager
   local token
   token=$(token_of Worker < <(ctl cluster inspect default))
@@ -177,7 +177,7 @@ test_speed() {
   eventually "three nodes are READY" nodes_ready 3
   measure_ours peer "this project" 72
   measure_ours hidden "this project, encrypted" 73 --opt encrypted
-  for n in 1 2; do is_encrypted "$n" || die "host-$n sent packets without encryption"; done
+  for n in 1 2; do is_encrypted "$n" || die "host-$n sent unencrypted packets"; done
   printf '| %-24s | %11s | %13s |\n|---|---|---|\n' "between containers on" latency throughput
   cat "$state/speed"
 }
@@ -195,10 +195,10 @@ leads_alone() { [ "$(ctl node ls | awk 'NR > 2 && $NF == "*" { print $2 }')" = n
 test_takeover() {
   say "Start a Docker swarm with a published port"
   start_engines 2 --storage-driver overlay2
-  api 1 POST /swarm/init "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"$network.1\"}" >/dev/null || die "the engine created no swarm"
+  api 1 POST /swarm/init "{\"ListenAddr\":\"0.0.0.0:2377\",\"AdvertiseAddr\":\"$network.1\"}" >/dev/null || die "the engine failed to create a swarm"
   join 2 "$network.1:2377" "$(api 1 GET /swarm | jq -r .JoinTokens.Worker)"
   api 1 POST /services/create '{"Name":"web","Mode":{"Replicated":{"Replicas":2}},"TaskTemplate":{"ContainerSpec":{"Image":"swarm-test:latest","Args":["web"]}},
-    "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":30000}]}}' >/dev/null || die "the service was not created"
+    "EndpointSpec":{"Ports":[{"TargetPort":80,"PublishedPort":30000}]}}' >/dev/null || die "failed to create the service"
   for n in 1 2; do eventually "host-$n responds" curl -sf --max-time 60 "http://$network.$n:30000/"; done
   local before node
   before=$(running 1 2)
@@ -209,8 +209,8 @@ test_takeover() {
   eventually "the swarm has three nodes" nodes_ready 3
   # Our manager may already be the leader, because a slow process startup can trigger an election.
   node=$(api 1 GET /nodes | jq -r '.[] | select(.Description.Hostname == "host-1") | "\(.ID)/update?version=\(.Version.Index)"')
-  api 1 POST "/nodes/$node" '{"Role":"worker","Availability":"active"}' || die "the Docker manager was not demoted"
-  eventually "our manager leads alone" leads_alone
+  api 1 POST "/nodes/$node" '{"Role":"worker","Availability":"active"}' || die "failed to demote the Docker manager"
+  eventually "our manager is the leader and the only manager" leads_alone
   eventually "all nodes are READY" nodes_ready 3
   sleep 60 # Long enough for workers that lost their manager to restart their tasks.
   stop_load || die "requests failed during the takeover"
@@ -219,4 +219,4 @@ test_takeover() {
 }
 
 "test_$part"
-say "The part '$part' succeeded"
+say "Part '$part' succeeded"

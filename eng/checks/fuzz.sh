@@ -41,7 +41,7 @@ guided() {
     { tail -n 20 "$directory/afl.log"; exit 1; }
   grep -E '^(execs_done|corpus_count|edges_found) ' "$directory/default/fuzzer_stats"
   found=$(find "$directory/default/crashes" "$directory/default/hangs" -name 'id*')
-  [ -z "$found" ] || { echo "Error: these inputs break a rule, or hang. Give one as FILE to see why:"; echo "$found"; exit 1; }
+  [ -z "$found" ] || { echo "Error: these inputs fail an assertion or hang. Pass one as FILE to see why:"; echo "$found"; exit 1; }
 }
 
 fuzz_gateway() { guided Gateway GatewayFuzzTests Swarm.Gateway "$@"; }

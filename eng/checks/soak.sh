@@ -68,12 +68,12 @@ soak_many_tasks() {
 
   start=$SECONDS not_ready=0 lookups=0
   ctl service create --name many --runtime process --command sleep --args 100000 --replicas "$tasks" --constraint node.hostname==node-2 >/dev/null ||
-    die "the service was not created"
+    die "failed to create the service"
   until [ "$(running)" -ge "$tasks" ]; do
     nodes_ready 2 || not_ready=$((not_ready + 1))
     lookups=$((lookups + 1))
     check_nodes
-    [ $((SECONDS - start)) -lt 900 ] || die "only $(running) of $tasks tasks run after 900 s"
+    [ $((SECONDS - start)) -lt 900 ] || die "only $(running) of $tasks tasks are running after 900 s"
     sleep 1
   done
   took=$((SECONDS - start))
@@ -84,7 +84,7 @@ soak_many_tasks() {
     sleep 1
   done
   all=$(ctl task ls --all | awk 'NR > 2' | wc -l)
-  echo "$tasks tasks run after $took s. Tasks created: $all. The worker was not READY in $not_ready of $lookups checks."
+  echo "$tasks tasks are running after $took s. Tasks created: $all. The worker was not READY in $not_ready of $lookups checks."
   [ "$all" -eq "$tasks" ] && [ "$not_ready" -eq 0 ]
 }
 
@@ -100,7 +100,7 @@ soak_strangers() {
   for i in 2 3; do start_node "node-$i" --join-addr "$remote" --join-token "$token"; done
   eventually "all nodes are READY" nodes_ready 3
 
-  say "Let $clients clients send requests for $seconds s"
+  say "Send requests from $clients clients for $seconds s"
   # Warm up the manager, which has not JIT-compiled its code yet.
   "$program" anonymous "$remote" 4 20 ordinary || die "the ordinary clients failed"
   before=$(memory VmRSS) nodes=3 checks=0 joining=
@@ -123,12 +123,12 @@ soak_strangers() {
     sleep 0.5
   done
   wait "$load" || die "the clients failed"
-  [ "$nodes" -gt 4 ] || [ -z "$joining" ] || die "no node joined during the load"
+  [ "$nodes" -gt 4 ] || [ -z "$joining" ] || die "no node joined under load"
   most=$(memory VmHWM)
-  printf '   Memory of the manager: %d MiB before, at most %d MiB during the load (%+d MiB). No node was DOWN in %d checks.\n' \
+  printf '   Manager memory: %d MiB before, peaking at %d MiB under load (%+d MiB). No node was DOWN in %d checks.\n' \
     "$before" "$most" $((most - before)) "$checks"
   eventually "all nodes are READY" nodes_ready "$nodes"
-  [ $((most - before)) -le 50 ] || die "the memory grew by more than 50 MiB"
+  [ $((most - before)) -le 50 ] || die "memory usage grew by more than 50 MiB"
 }
 
 soak_year() {

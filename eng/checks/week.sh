@@ -78,7 +78,7 @@ is_gateway() { [[ " ${gateways[*]} " == *" $1 "* ]]; }
 load_postgres() {
   local n endpoints=()
   for n in "$@"; do endpoints+=("$(engine_of "$n")"); done
-  nsenter --net=/proc/self/fd/5 "$root/eng/labs/images.sh" --only postgres "${endpoints[@]}" || die "the machines $* have no image of PostgreSQL"
+  nsenter --net=/proc/self/fd/5 "$root/eng/labs/images.sh" --only postgres "${endpoints[@]}" || die "failed to load the PostgreSQL image on machines $*"
 }
 
 # To fake the time for newly started nodes, set $clock. To run another swarmd version, write its path to the program-MACHINE file.
@@ -110,14 +110,14 @@ power_off() {
   { wait "$pid"; } 2>/dev/null
 }
 
-start_engine() { engine_command "$1" start || die "the engine of machine $1 did not start"; }
+start_engine() { engine_command "$1" start || die "the engine on machine $1 did not start"; }
 
 # replace_disk MACHINE: gives a powered-off machine an empty disk. Importing the image stands in for a registry pull.
 replace_disk() {
   rm -rf "$state/disk-$1" "$(engine_folder "$1")/data/"*
   start_engine "$1"
   rm -rf "$state/image"
-  engine_image "$(engine_of "$1")" swarm-test latest "$state/image" || die "machine $1 has no image"
+  engine_image "$(engine_of "$1")" swarm-test latest "$state/image" || die "failed to load the image on machine $1"
 }
 
 # ask MACHINE: points subsequent swarmctl commands at this manager.
@@ -141,7 +141,7 @@ create_cluster() {
   local n
   manager_token='' worker_token=''
   configure "$1"
-  [ -e "$state/program-$1" ] || on_machine "$1" "$swarmd" init "@$state/options-$1" >>"$state/node-$1.log" 2>&1 || die "the cluster was not created"
+  [ -e "$state/program-$1" ] || on_machine "$1" "$swarmd" init "@$state/options-$1" >>"$state/node-$1.log" 2>&1 || die "failed to create the cluster"
   start_swarmd "$1"
   ask "$1"
   eventually "the manager responds" responds
@@ -197,7 +197,7 @@ start_load() {
   : >"$state/load-$1"
   SWARM_MESH_LOG=$state/failures-$1 "$root/artifacts/bin/Load/release/Load" mesh "${@:2}" >"$state/load-$1" 2>&1 &
   loaders+=($!)
-  eventually "the first request gets its page" grep -q running "$state/load-$1"
+  eventually "the first request succeeds" grep -q running "$state/load-$1"
 }
 
 # begin TITLE: starts a step and records which tasks are running.
@@ -211,15 +211,15 @@ begin() {
 check() {
   # The report service scales to zero on its own.
   local n port touched=" $* site_report " task node ready since until
-  eventually "all services run after: $step" all_run
+  eventually "all services are running after: $step" all_run
   for n in $(seq "$machines"); do
     for port in "${ports[@]}"; do eventually "port $port responds on machine $n after: $step" responds_on "$n" "$port"; done
-    [ $has_site = no ] || ! is_gateway "$n" || eventually "the gateway of machine $n responds after: $step" visit "$n" www.shop.example --max-time 10
+    [ $has_site = no ] || ! is_gateway "$n" || eventually "the gateway on machine $n responds after: $step" visit "$n" www.shop.example --max-time 10
   done
   ready=$(now)
   tasks | sort >"$state/after"
   while read -r _ task node; do
-    [[ $touched == *" ${node#node-} "* || $touched == *" ${task%%.*} "* ]] || die "$step: the task $task on $node has restarted. The step did not touch it"
+    [[ $touched == *" ${node#node-} "* || $touched == *" ${task%%.*} "* ]] || die "$step: task $task on $node restarted even though the step should not affect it"
   done < <(comm -23 "$state/before" "$state/after")
   until=$(now)
   count_rows
@@ -235,7 +235,7 @@ check() {
   # Alerts are expected after a fault. The election alert lingers, because it counts elections over the last hour.
   [ -z "$died" ] || faults=yes
   [ -n "$died" ] || ! grep -o '"alertname":"[A-Za-z]*"[^}]*}[^}]*}[^}]*"firing"' <<<"$(curl -s http://127.0.0.1:9090/api/v1/alerts)" |
-    { [ -z "${faults:-}" ] && cat || grep -v SwarmLeaderChangesOften; } || die "$step: there is an alert, although everything works"
+    { [ -z "${faults:-}" ] && cat || grep -v SwarmLeaderChangesOften; } || die "$step: an alert is firing even though the cluster is healthy"
   printf '   %.0f s, %d failed requests, %d rows on machine %d\n' "$(awk -v a="$began" -v b="$ready" 'BEGIN { print b - a }')" \
     "$(awk -v since="$began" '$1 > since' "$state"/failures-* | wc -l)" "$rows" "$database"
 }
@@ -258,7 +258,7 @@ is_renewed() { # MACHINE: its certificate will still be valid in 120 days
 is_ready() { ctl node ls | grep -E " node-$1 .* READY "; }
 is_down() { ctl node ls | grep -E " node-$1 .* DOWN "; }
 has_passed() { [ "$EPOCHSECONDS" -gt "$1" ]; }
-allow_gateway() { ctl node update "node-$machines" --label-add swarm.gateway=true || die "the label was not set"; }
+allow_gateway() { ctl node update "node-$machines" --label-add swarm.gateway=true || die "failed to set the label"; }
 update() { attend service update "$@" --wait --wait-timeout "${limit}s"; }
 
 # The previous version has no gateways, so the site is a separate stack that is deployed after the upgrade.
@@ -269,7 +269,7 @@ publish_site() {
   # The certificate must be valid at every clock offset that the steps use.
   faketime -f -1d openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 999 -subj /CN=shop \
     -addext 'subjectAltName=DNS:*.shop.example' -keyout "$state/site.pem" -out "$state/site.crt" 2>/dev/null &&
-    cat "$state/site.crt" >>"$state/site.pem" && ctl secret create site "$state/site.pem" || die "the site has no certificate"
+    cat "$state/site.crt" >>"$state/site.pem" && ctl secret create site "$state/site.pem" || die "failed to store the site's certificate"
   cat >"$state/site.yml" <<'TEXT'
 x-page: &page
   image: swarm-test:latest
@@ -295,10 +295,10 @@ services:
         swarm.scale.on: connections=10
         swarm.scale.window: 5s
 TEXT
-  attend stack deploy --compose-file "$state/site.yml" --resolve-image never --wait --wait-timeout "${limit}s" site || die "the site was not deployed"
+  attend stack deploy --compose-file "$state/site.yml" --resolve-image never --wait --wait-timeout "${limit}s" site || die "failed to deploy the site"
   services=12 has_site=yes
   for n in "${gateways[@]}"; do
-    eventually "the gateway of machine $n responds" visit "$n" www.shop.example
+    eventually "the gateway on machine $n responds" visit "$n" www.shop.example
     servers+=("$network.$n:443")
   done
   # Requests queue up while swarmd restarts.
@@ -308,7 +308,7 @@ TEXT
 step_upgrade() {
   local n
   # The previous version does not announce restarts, so the managers need a longer heartbeat timeout.
-  ctl cluster update default --heartbeatperiod 20s || die "the cluster was not updated"
+  ctl cluster update default --heartbeatperiod 20s || die "failed to update the cluster"
   for n in $(seq "$machines"); do
     begin "Upgrade machine $n"
     # The previous version stops its tasks during a graceful shutdown, so kill it.
@@ -319,7 +319,7 @@ step_upgrade() {
     back "$n"
     check
   done
-  ctl cluster update default --heartbeatperiod 5s || die "the cluster was not updated"
+  ctl cluster update default --heartbeatperiod 5s || die "failed to update the cluster"
   publish_site
 }
 
@@ -345,7 +345,7 @@ release_canary() {
   begin "Release a canary of the site"
   update site_www --update-canary 1 --container-label-add "version=$((version += 1))" || die "the canary failed"
   check site_www
-  has_new_containers 1 || die "the update does not wait with exactly one canary"
+  has_new_containers 1 || die "the update did not pause with exactly one canary"
 }
 
 step_canary() {
@@ -358,23 +358,23 @@ step_canary() {
   begin "Promote the canary"
   attend service promote site_www --wait || die "the promotion failed"
   has_new_containers 4 || die "some replicas do not have the promoted version"
-  update site_www --update-canary 0 || die "the canaries were not switched off"
+  update site_www --update-canary 0 || die "failed to disable canaries"
   check site_www
 }
 
 is_at_zero() { ctl service ls | grep -E " site_report .* 0/0"; }
 
 step_bad_release_at_zero() {
-  begin "Release a report that cannot start, while it has no replicas"
+  begin "Release a broken report service while it is scaled to zero"
   eventually "the report has scaled to zero" is_at_zero
   ! update site_report --command /bin/false || die "the bad release succeeded"
-  visit 1 report.shop.example || die "the first visitor after the bad release got no page"
+  visit 1 report.shop.example || die "the first request after the bad release failed"
   check
 }
 
 drain() {
-  attend node drain "node-$1" --deadline "${limit}s" || die "node-$1 was not drained"
-  has_no_task "$1" || die "the drain has ended, but node-$1 still has tasks"
+  attend node drain "node-$1" --deadline "${limit}s" || die "failed to drain node-$1"
+  has_no_task "$1" || die "the drain completed, but node-$1 still has tasks"
 }
 
 step_drain() {
@@ -384,21 +384,21 @@ step_drain() {
   drain "$n"
   check "$n"
   begin "Activate machine $n"
-  ctl node activate "node-$n" || die "node-$n was not activated"
+  ctl node activate "node-$n" || die "failed to activate node-$n"
   check "$n"
 
   n=$database
-  begin "Drain and activate machine $n, which has the database"
+  begin "Drain and activate machine $n, which hosts the database"
   drain "$n"
-  eventually "all other services run" all_run shop_database
-  has_stopped shop_database || die "the database has started without its data"
-  ctl node activate "node-$n" || die "node-$n was not activated"
+  eventually "all other services are running" all_run shop_database
+  has_stopped shop_database || die "the database started without its data"
+  ctl node activate "node-$n" || die "failed to activate node-$n"
   check "$n"
 }
 
 step_database_crash() {
   begin "The database crashes"
-  docker -H "$(engine_of "$database")" kill "$(container_of "$database" shop_database)" >/dev/null || die "the database was not killed"
+  docker -H "$(engine_of "$database")" kill "$(container_of "$database" shop_database)" >/dev/null || die "failed to kill the database"
   eventually "the database responds again" database_responds
   check shop_database
 }
@@ -407,13 +407,13 @@ step_database_crash() {
 step_upgrade_gateways() {
   local n upload
   for n in "${gateways[@]}"; do
-    begin "Upgrade the gateway of machine $n during a slow upload"
+    begin "Upgrade the gateway on machine $n during a slow upload"
     { echo first; sleep 8; echo last; } | visit "$n" www.shop.example/cgi-bin/client -v -X POST -T - 2>"$state/upload-$n" &
     upload=$!
-    eventually "the upload has begun" grep -q '^> POST' "$state/upload-$n"
+    eventually "the upload has started" grep -q '^> POST' "$state/upload-$n"
     stop_swarmd "$n"
     start_swarmd "$n"
-    visit "$n" report.shop.example || die "a visitor during the restart did not start the report"
+    visit "$n" report.shop.example || die "a request during the restart did not start the report service"
     wait "$upload" || die "the upload failed: $(tail -n 1 "$state/upload-$n")"
     back "$n"
     check
@@ -423,12 +423,12 @@ step_upgrade_gateways() {
 step_cut_off() {
   local n
   n=$(machines_of site_www | grep -Fx "$(printf '%s\n' "${gateways[@]}")" | sort | head -n 1)
-  [ -n "$n" ] || die "no machine with a gateway has a task of the site. Run this step first"
-  begin "The gateway of machine $n loses all other nodes, and restarts"
+  [ -n "$n" ] || die "no gateway machine is running one of the site's tasks. Run this step first"
+  begin "The gateway on machine $n is cut off from all other nodes and restarts"
   ask $((n % 3 + 1))
   died=$(now)
   on_host "$n" nft "table ip cut { chain in { type filter hook prerouting priority -400; iifname eth0 ip saddr != $network.254 drop; }; }" ||
-    die "machine $n was not cut off"
+    die "failed to cut off machine $n"
   eventually "node-$n is down" is_down "$n"
   stop_swarmd "$n"
   start_swarmd "$n"
@@ -449,7 +449,7 @@ step_normal_hour() {
   done
   # The per-step checks miss alerts that have already resolved.
   fired=$(curl -sf http://127.0.0.1:9090/api/v1/query --data-urlencode "query=last_over_time(ALERTS{alertstate='firing'}[$((SECONDS - start))s])")
-  [[ $fired == *'"result":[]'* ]] || die "an alert fired during normal work: $fired"
+  [[ $fired == *'"result":[]'* ]] || die "an alert fired during normal operation: $fired"
   say "No alert fired in $(((SECONDS - start) / 60)) minutes"
 }
 
@@ -468,7 +468,7 @@ step_restart() {
 step_kill() {
   local n
   for n in 1 "$machines"; do
-    begin "Kill swarmd on machine $n, and start it when its node is down"
+    begin "Kill swarmd on machine $n, and restart it once its node is down"
     died=$(now)
     stop_swarmd "$n" KILL
     ask $((n % 3 + 1))
@@ -481,21 +481,21 @@ step_kill() {
 }
 
 step_slow_engine() {
-  begin "Restart swarmd on machine $machines while its engine does not respond"
-  engine_command "$machines" pause || die "the engine was not paused"
+  begin "Restart swarmd on machine $machines while its engine is unresponsive"
+  engine_command "$machines" pause || die "failed to pause the engine"
   stop_swarmd "$machines"
   start_swarmd "$machines"
   sleep 40
-  engine_command "$machines" resume || die "the engine was not resumed"
+  engine_command "$machines" resume || die "failed to resume the engine"
   back "$machines"
   check
 }
 
 step_full_disk() {
-  begin "Fill the disk of machine $machines"
+  begin "Fill the disk on machine $machines"
   stop_swarmd "$machines"
   on_machine "$machines" sh -c "cp -a '$state/disk-$machines' /run/copy && mount -t tmpfs -o size=32m tmpfs '$state/disk-$machines' &&
-    cp -a /run/copy/. '$state/disk-$machines' && rm -r /run/copy" || die "the small disk was not created"
+    cp -a /run/copy/. '$state/disk-$machines' && rm -r /run/copy" || die "failed to create the small disk"
   start_swarmd "$machines"
   back "$machines"
   on_machine "$machines" sh -c "cat /dev/zero >'$state/disk-$machines/full' 2>/dev/null"
@@ -509,7 +509,7 @@ step_wrong_clock() {
   local n clock
   for n in 1 "$machines"; do
     for clock in +1h -1h; do
-      begin "The clock of machine $n is wrong by $clock"
+      begin "The clock on machine $n is off by $clock"
       stop_swarmd "$n"
       start_swarmd "$n"
       back "$n"
@@ -536,14 +536,14 @@ step_reboot() {
   local n orders=(together engine-first swarmd-first) last=3
   [ $all = no ] || last=$machines
   for n in $(seq "$last"); do
-    begin "Machine $n loses its power, and starts again (${orders[n % 3]})"
+    begin "Machine $n loses power and reboots (${orders[n % 3]})"
     ask $((n % 3 + 1))
     died=$(now)
     power_off "$n"
     start_machine "$n" "${orders[n % 3]}"
     back "$n"
     # A node is READY before its engine responds. Until then, its dead tasks may be reported as running and receive connections.
-    eventually "node-$n has reported the end of its tasks" has_no_old_task "$n"
+    eventually "node-$n has reported that its tasks stopped" has_no_old_task "$n"
     check "$n"
   done
 }
@@ -577,7 +577,7 @@ step_expired_certificate() {
       back "$n"
     done
     # A manager that was still on the old clock may have signed a certificate, in which case the node renews it again.
-    for n in $(seq $((machines - 1))); do eventually "node-$n has a certificate for the next weeks" is_renewed "$n"; done
+    for n in $(seq $((machines - 1))); do eventually "node-$n has renewed its certificate" is_renewed "$n"; done
   done
   start_swarmd "$machines"
   back "$machines"
@@ -588,11 +588,11 @@ step_expired_certificate() {
 restore_cluster() {
   local n
   rm -f "$state/backup"
-  ctl backup "$state/backup" || die "there is no backup"
+  ctl backup "$state/backup" || die "the backup failed"
   died=$(now)
   for n in $(seq "$machines"); do "$1" "$n"; done
   create_cluster 2
-  ctl restore "$state/backup" || die "the backup was not restored"
+  ctl restore "$state/backup" || die "failed to restore the backup"
   allow_gateway
 }
 
@@ -607,13 +607,13 @@ step_restore() {
 
 step_new_machines() {
   begin "Restore the cluster and the database on new machines"
-  in_database pg_dump </dev/null >"$state/dump" || die "the database has no dump"
+  in_database pg_dump </dev/null >"$state/dump" || die "failed to dump the database"
   restore_cluster new_machine
-  eventually "all other services run" all_run shop_database
-  has_stopped shop_database || die "the database has started without its data"
-  ctl service forget-data shop_database </dev/null || die "the database still waits for its data"
+  eventually "all other services are running" all_run shop_database
+  has_stopped shop_database || die "the database started without its data"
+  ctl service forget-data shop_database </dev/null || die "the database is still waiting for its data"
   eventually "the empty database responds" database_responds
-  sql <"$state/dump" >/dev/null || die "the dump was not loaded"
+  sql <"$state/dump" >/dev/null || die "failed to load the dump"
   check $(seq "$machines")
 }
 
@@ -673,10 +673,10 @@ configs: { rates: { file: ./rates } }
 TEXT
 echo secret >"$state/password"
 echo 1.95583 >"$state/rates"
-attend stack deploy --compose-file "$state/shop.yml" --resolve-image never --wait --wait-timeout "${limit}s" shop || die "the shop was not deployed"
+attend stack deploy --compose-file "$state/shop.yml" --resolve-image never --wait --wait-timeout "${limit}s" shop || die "failed to deploy the shop"
 ctl service ls
 eventually "the database responds" database_responds
-sql <<<'create table orders (id integer primary key)' || die "the table was not created"
+sql <<<'create table orders (id integer primary key)' || die "failed to create the table"
 
 servers=()
 for port in "${ports[@]}"; do
@@ -701,7 +701,7 @@ program=$(command -v prometheus || echo "$root/artifacts/tools/prometheus/usr/bi
 prometheus=$!
 
 for name in "${steps[@]}"; do "step_$name"; done
-kill -TERM "${loaders[@]}" "$prometheus" || die "the load or Prometheus has ended too early"
+kill -TERM "${loaders[@]}" "$prometheus" || die "a load generator or Prometheus exited early"
 wait "${loaders[@]}" "$prometheus"
 loaders=() prometheus=
 check_requests

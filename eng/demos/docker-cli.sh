@@ -21,7 +21,7 @@ show() {
 # start_api HOST: starts a node that has not joined a cluster and serves the Docker API on a socket.
 start_api() {
   start_node_on "$1" --idle --docker-api "unix://$state/host-$1.sock" --listen-control-api "$state/node-$1/swarm.sock"
-  eventually "the API of host-$1 responds" docker -H "unix://$state/host-$1.sock" version
+  eventually "the API on host-$1 responds" docker -H "unix://$state/host-$1.sock" version
 }
 
 say "Start two hosts, each with its own Docker Engine and node"

@@ -42,7 +42,7 @@ updated() { # COUNT: checks that at least COUNT running tasks have the new versi
   for id in $(running_tasks); do ctl task inspect "$id" | grep -q 'VERSION=2' && n=$((n + 1)); done
   [ "$n" -ge "$1" ]
 }
-ctl service update web --env VERSION=2 --detach || die "the service was not updated"
+ctl service update web --env VERSION=2 --detach || die "failed to update the service"
 eventually "two replicas have the new version" updated 2
 
 find_leader() { leader=$(ctl node ls | awk '$NF == "*" { sub("node-", "", $2); print $2 }') && [ -n "$leader" ]; }
@@ -74,8 +74,8 @@ ctl node ls
 
 if [ "$once" = yes ]; then
   say "All steps converged. Stopping the cluster"
-  ctl service rm web || die "the service was not removed"
-  eventually "the tasks of the removed service have stopped" no_tasks
+  ctl service rm web || die "failed to remove the service"
+  eventually "the removed service's tasks have stopped" no_tasks
   exit 0
 fi
 

@@ -93,7 +93,7 @@ eventually "all nodes are READY" nodes_ready "$hosts"
 ctl node ls
 
 say "Create a network, and a service with $((2 * hosts)) replicas that publishes port 30000"
-ctl network create front --attachable || die "the network was not created"
+ctl network create front --attachable || die "failed to create the network"
 # A new container gets connections only after its health check passes. Without one, they could arrive before the server is listening.
 attend service create --name web --image swarm-test:latest --no-resolve-image --args web --replicas $((2 * hosts)) --network front --publish 30000:80 \
   --env STOP_DELAY=1 --env CLIENT_PAGE=1 --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 3s --update-parallelism 2 \
@@ -113,11 +113,11 @@ for server in "${addresses[@]}"; do
 done
 
 say "Resolve the service name from a container"
-eventually "a container finds web" look_up web
+eventually "a container resolves web" look_up web
 printf '   web has the address %s\n' "$address"
 
 say "Check the networks end to end"
-attend network doctor || die "the networks have problems"
+attend network doctor || die "network doctor found problems"
 
 if [ -z "$rate" ]; then
   say "Measure how much load this machine sustains"
@@ -133,8 +133,8 @@ say "Update the service and let it scale up to $max replicas, with $rate new con
 # Each connection stays open for a second. With this target, these connections need a few more replicas than the maximum.
 SWARM_MESH_HOLD=1 start_load "$rate"
 attend service update web --env VERSION=2 --replicas "0..$max" --scale-on "connections=$(awk -v r="$rate" -v m="$max" 'BEGIN { print 0.8 * r / m }')" \
-  --scale-window 5s --wait --wait-timeout "${limit}s" || die "the service was not updated"
-eventually "$max replicas run" replicas "$max/$max"
+  --scale-window 5s --wait --wait-timeout "${limit}s" || die "failed to update the service"
+eventually "$max replicas are running" replicas "$max/$max"
 finish_load "while the service was updated and scaled"
 
 say "Pause the load until the service scales to zero"
@@ -148,8 +148,8 @@ ctl service why web
 
 if [ "$once" = yes ]; then
   say "All steps succeeded. Stopping the cluster"
-  ctl service rm web || die "the service was not removed"
-  eventually "the tasks of the removed service have stopped" no_tasks
+  ctl service rm web || die "failed to remove the service"
+  eventually "the removed service's tasks have stopped" no_tasks
   exit 0
 fi
 

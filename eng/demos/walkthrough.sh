@@ -21,7 +21,7 @@ case "$executor" in
     kill_replica() { # TASK
       local pid
       pid=$(page_of "$1" | sed -nE 's/.*pid[ :=]+([0-9]+).*/\1/p')
-      [ -n "$pid" ] || die "the page does not contain the process id"
+      [ -n "$pid" ] || die "the page does not contain the process ID"
       kill -KILL "$pid" || die "cannot kill process $pid"
     }
     ;;
@@ -117,7 +117,7 @@ attend service update web --replicas 8 --wait --wait-timeout "${limit}s" || die 
 progress 8/8
 
 say "Drain node-3: its tasks move to other nodes"
-ctl node drain node-3 || die "the node was not drained"
+ctl node drain node-3 || die "failed to drain the node"
 drained() { ! ctl task ls | awk 'NR > 2' | grep -qE ' node-3 *$' && replicas 8/8; }
 eventually "node-3 has no tasks and web has 8/8" drained
 ctl node ls
@@ -125,8 +125,8 @@ ctl task ls
 
 if [ "$once" = yes ]; then
   say "All steps converged. Stopping the cluster"
-  ctl service rm web || die "the service was not removed"
-  eventually "the tasks of the removed service have stopped" no_tasks
+  ctl service rm web || die "failed to remove the service"
+  eventually "the removed service's tasks have stopped" no_tasks
   exit 0
 fi
 

@@ -12,5 +12,5 @@ rm -f artifacts/embedded.passed
 exec 3<> <(:)
 termtosvg artifacts/embedded.svg --screen-geometry 140x14 --max-frame-duration 2000 --loop-delay 20000 --template base16_default_dark \
   --command "bash -c 'echo \\$ ./run.sh --embedded; ./run.sh --embedded --once --no-compile && touch artifacts/embedded.passed'" <&3
-[ -e artifacts/embedded.passed ] || { echo "Error: the run has failed, so the picture has not changed." >&2; exit 1; }
+[ -e artifacts/embedded.passed ] || { echo "Error: the demo failed, so the recording was not updated." >&2; exit 1; }
 cp artifacts/embedded.svg docs/pictures/

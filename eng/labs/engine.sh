@@ -46,7 +46,7 @@ done
 # The containerd image store ignores disk limits.
 [ "$driver" != btrfs ] || settings='{"features":{"containerd-snapshotter":false}}'
 if [ $runtimes = yes ]; then
-  [ -n "$current" ] || { echo "Error: --runtimes needs the current engine, which test.sh downloads." >&2; exit 2; }
+  [ -n "$current" ] || { echo "Error: --runtimes requires the current engine, which test.sh downloads." >&2; exit 2; }
   current+=:$repository/artifacts/tools/runtimes/usr
   # Debian's gVisor cannot set up its own network stack on recent kernels. Here, "host" means the container's network namespace.
   settings=${settings%\}}',"runtimes":{"runsc":{"path":"/usr/bin/runsc",
@@ -89,7 +89,7 @@ launch() { # DRIVER: starts the engine and waits until it responds
 }
 
 start() {
-  [ -z "$engine" ] || { echo "the engine already runs" >"$root/why"; return 1; }
+  [ -z "$engine" ] || { echo "the engine is already running" >"$root/why"; return 1; }
   if [ -n "$driver" ]; then launch "$driver" && return 0
   elif launch "${drivers[0]}"; then driver=${drivers[0]}; return 0
   elif rm -rf "$root/data/"* && launch "${drivers[1]}"; then driver=${drivers[1]}; return 0; fi
@@ -98,14 +98,14 @@ start() {
 }
 
 end_engine() { # SIGNAL
-  [ -n "$engine" ] || { echo "the engine does not run" >"$root/why"; return 1; }
+  [ -n "$engine" ] || { echo "the engine is not running" >"$root/why"; return 1; }
   kill -CONT "$engine"
   kill "-$1" "$engine"
   { wait "$engine"; } 2>/dev/null
   engine=
 }
 
-signal_engine() { [ -n "$engine" ] && kill "-$1" "$engine" || { echo "the engine does not run" >"$root/why"; return 1; }; }
+signal_engine() { [ -n "$engine" ] && kill "-$1" "$engine" || { echo "the engine is not running" >"$root/why"; return 1; }; }
 
 # Checks that all threads have stopped. When the signal arrives, a thread on another CPU can still respond to a request.
 frozen() { ! cat "/proc/$engine/task/"*/stat | sed 's/.*) //' | grep -qv '^T'; }
@@ -142,7 +142,7 @@ inside() {
   fi
   # This directory holds the engine ID. If it were shared, all engines on this machine would have the same ID.
   mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
-  mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the directory of the engine"; exit 1; }
+  mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the engine's directory"; exit 1; }
   [ $machine = no ] || { mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm; } || { echo "failed to mount /run or /dev/shm"; exit 1; }
   until [ -s "$root/holder.pid" ]; do sleep 0.02; done
   local command image=no

@@ -1,9 +1,9 @@
 #!/usr/bin/python3
-"""Starts a program with a file descriptor store, as systemd does. The machines of eng/checks/week.sh have no systemd.
+"""Starts a program with a file descriptor store, as systemd does. The machines in eng/checks/week.sh don't run systemd.
 
 usage: eng/labs/fd-store.py PROGRAM [ARGUMENT...]
 
-The first call in a network namespace leaves a process that keeps the descriptors until it is killed.
+The first call in a network namespace starts a background process that holds the descriptors until it is killed.
 """
 import fcntl
 import os

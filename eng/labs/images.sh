@@ -14,8 +14,8 @@ if [ "${1:-}" = --only ]; then
   [[ $only =~ ^(nginx|redis|postgres)$ ]] || { echo "Error: --only must be nginx, redis or postgres." >&2; exit 2; }
   shift 2
 fi
-[ $# -gt 0 ] || { echo "Error: the endpoints of the engines are missing; see --help." >&2; exit 2; }
-command -v apt-get >/dev/null 2>&1 || { echo "Error: this machine has no apt-get, from which the images get their programs." >&2; exit 1; }
+[ $# -gt 0 ] || { echo "Error: specify at least one engine endpoint; see --help." >&2; exit 2; }
+command -v apt-get >/dev/null 2>&1 || { echo "Error: apt-get is required because the images are built from Debian packages." >&2; exit 1; }
 need curl curl || exit 1
 [ -x /bin/busybox ] || need busybox-static busybox || exit 1
 cache=$root/artifacts/images/$(cksum <"$0" | cut -d' ' -f1) # changing this script invalidates the cached images
@@ -122,13 +122,13 @@ make() {
     tar --owner=0 --group=0 -C "$new" -cf "$cache/$1.new" . && mv "$cache/$1.new" "$cache/$1.tar"
   local code=$?
   rm -rf "$new"
-  [ $code -eq 0 ] || echo "Error: cannot make the image $1. Check that 'apt-get download $1' works." >&2
+  [ $code -eq 0 ] || echo "Error: cannot build the $1 image. Check that 'apt-get download $1' works." >&2
   return $code
 }
 
 make_all() {
   local name pids=() pid failed=0
-  echo "Making the images nginx, redis and postgres from Debian's packages"
+  echo "Building the nginx, redis and postgres images from Debian packages"
   # An interrupted run may have left files behind.
   rm -rf "$cache" && mkdir -p "$cache" && { read_packages || { apt-get update -qq && read_packages; }; } || return 1
   for name in nginx redis postgres; do make "$name" & pids+=($!); done
@@ -143,7 +143,7 @@ load() {
   [ "${only:-$name}" = "$name" ] || return 0
   for change in "$@"; do changes+=(--url-query "changes=$change"); done
   engine_curl "$endpoint" "/images/create?fromSrc=-&repo=$name&tag=latest" "${changes[@]}" -X POST -H 'Content-Type: application/x-tar' -T "$cache/$name.tar" >/dev/null ||
-    { echo "Error: the engine at $endpoint did not import the image $name." >&2; return 1; }
+    { echo "Error: the engine at $endpoint failed to import the $name image." >&2; return 1; }
 }
 
 load_all() { # ENDPOINT

@@ -23,13 +23,13 @@ fail() { echo "Error: $1" >&2; exit 1; }
 start() { "$@" >"$LAB/log/$1.log" 2>&1 & }
 
 run() {
-  [ -s "$LAB/pid" ] || fail "the lab does not run. Start it with 'eng/labs/kube-lab.sh up'."
+  [ -s "$LAB/pid" ] || fail "the lab is not running. Start it with 'eng/labs/kube-lab.sh up'."
   nsenter --target "$(<"$LAB/pid")" --net --mount --uts --ipc --pid --wdns="$PWD" "$@"
 }
 
 await() {
   for _ in $(seq 480); do "$@" >/dev/null 2>&1 && return; sleep 0.5; done
-  fail "this command still fails after four minutes: $*. The logs are in $LAB/log."
+  fail "this command is still failing after four minutes: $*. The logs are in $LAB/log."
 }
 
 load() { run ctr --namespace k8s.io images import - <"$1" >/dev/null; }
@@ -52,7 +52,7 @@ import() {
 
 image() {
   local files=$LAB/files dotnet number=0 folder
-  [ $# -gt 1 ] || fail "the name or the folder is missing; see --help."
+  [ $# -gt 1 ] || fail "a name and a folder are required; see --help."
   dotnet=$(dirname "$(realpath "$(command -v dotnet)")")
   mkdir -p "$files/usr/share/dotnet" && mkdir -m 1777 "$files/tmp"
   cp /bin/busybox "$files"
@@ -183,8 +183,8 @@ init() {
 
 up() {
   [ "$(id -u)" = 0 ] || fail "only root can create namespaces. Run this script with sudo."
-  [ -d /sys/fs/cgroup/memory ] || fail "the lab needs cgroups version 1. Start Linux with systemd.unified_cgroup_hierarchy=0."
-  [ ! -e "$LAB" ] || fail "$LAB exists. Stop its lab with 'eng/labs/kube-lab.sh down', or select another folder with LAB."
+  [ -d /sys/fs/cgroup/memory ] || fail "the lab requires cgroup v1. Boot Linux with systemd.unified_cgroup_hierarchy=0."
+  [ ! -e "$LAB" ] || fail "$LAB already exists. Stop that lab with 'eng/labs/kube-lab.sh down', or set LAB to another folder."
   (cd "$repository" && need_kubernetes) || exit 1
   mkdir -p "$LAB"/{lib,log,cni,pause} && chmod 700 "$LAB"
   setsid "$self" launch </dev/null >"$LAB/log/lab.log" 2>&1 &

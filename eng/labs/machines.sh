@@ -18,7 +18,7 @@ debian_packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iprout
 downloaded_packages=docker.io
 
 case "${1:-}" in
-  '') echo "Error: the names of the machines are missing; see --help." >&2; exit 2 ;;
+  '') echo "Error: specify at least one machine name; see --help." >&2; exit 2 ;;
   -h | --help) help_if_requested "$1" ;;
 esac
 if [ "$(id -u)" != 0 ]; then echo "Error: only root can start machines. Run this script with sudo." >&2; exit 1; fi
@@ -37,7 +37,7 @@ create_image() {
   fi
   # The machines cannot reach a mirror. Caching these packages lets them install Docker the usual way.
   if ! attended chroot "$new" sh -c "apt-get update && apt-get install -y --download-only $downloaded_packages" >>"$folder/debootstrap.log" 2>&1; then
-    echo "Error: the download of $downloaded_packages failed; see $folder/debootstrap.log" >&2
+    echo "Error: failed to download $downloaded_packages; see $folder/debootstrap.log" >&2
     return 1
   fi
   # Without this file, each machine has the name that nspawn gives it.
@@ -134,14 +134,14 @@ on_machine() { # ADDRESS COMMAND
 
 ip link set lo up && ip link add switch type bridge && ip link set switch up && ip addr add "$network.254/24" dev switch || die "cannot create a bridge"
 number=0
-for name in "$@"; do start_machine "$name" $((number += 1)) || die "the network of $name cannot be created"; done
+for name in "$@"; do start_machine "$name" $((number += 1)) || die "cannot create the network for $name"; done
 echo "network /proc/$$/ns/net"
 echo "key $key"
 for number in $(seq $#); do
   end=$((SECONDS + limit))
   # A machine rejects logins until it has finished booting.
   until on_machine "$network.$number" true; do
-    [ $SECONDS -lt $end ] || die "${!number} accepts no connection"
+    [ $SECONDS -lt $end ] || die "${!number} is not accepting connections"
     sleep 0.2
   done
   # nspawn mounts cgroup v1 hierarchies read-only, but containers need to create their own cgroups.

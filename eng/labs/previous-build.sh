@@ -16,7 +16,7 @@ flock 9
 if [ ! -e "$folder/complete" ]; then
   need_dotnet || exit 1
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-    echo "Error: this clone does not contain the commit $commit of eng/previous-version. Run: git fetch --unshallow" >&2
+    echo "Error: this clone does not contain commit $commit from eng/previous-version. Run: git fetch --unshallow" >&2
     exit 1
   fi
 

@@ -55,9 +55,9 @@ need_wine() (
 
 download_wine() {
   [ ! -e "$tools/ready" ] || return 0
-  [ "$architecture_here" = x64 ] || { echo "Error: Wine runs programs for win-x64 only on x64, not on $(uname -m)." >&2; return 1; }
+  [ "$architecture_here" = x64 ] || { echo "Error: Wine can run win-x64 programs only on x64, not on $(uname -m)." >&2; return 1; }
   need util-linux unshare mount mount || return 1
-  echo "Downloading: Wine, and the .NET runtime for Windows" >&2
+  echo "Downloading Wine and the .NET runtime for Windows" >&2
   unpack_debian "$tools" trixie install wine64 libc-bin && download_runtime || return 1
   # Installing the packages would normally copy this library and mark it as a Wine builtin.
   local zlib=$tools/usr/lib/x86_64-linux-gnu/wine/x86_64-windows/zlib1.dll
@@ -65,7 +65,7 @@ download_wine() {
   # The wineserver script needs a shell, which this /usr does not have.
   ln -sf wineserver64 "$tools/usr/lib/wine/wineserver" || return 1
   if ! (windows wineboot --init) >"$tools/start.log" 2>&1; then
-    echo "Error: Wine does not start. Run this script as root. The log is $tools/start.log." >&2
+    echo "Error: Wine failed to start. Run this script as root. The log is $tools/start.log." >&2
     return 1
   fi
   # Remove drive Z: so that programs cannot find /tmp or /proc, just as on Windows.
@@ -115,7 +115,7 @@ test_project() {
   list_left_out "$log" >>"$report"
   # Catch stale entries for tests that have been renamed.
   while read -r name; do
-    grep -qE "^skipped $name\b" "$log" || { echo "Error: $left_out names $name, but there is no such test."; bad=$((bad + 1)); }
+    grep -qE "^skipped $name\b" "$log" || { echo "Error: $left_out lists $name, but there is no such test."; bad=$((bad + 1)); }
   done < <(grep "^  $1\\." "$left_out")
   passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
   [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
@@ -140,7 +140,7 @@ wine_test() {
 
   mkdir -p artifacts/test-logs && : >"$report" || exit 1
   for project in "${projects[@]}"; do test_project "$project"; done
-  echo "Left out, with the number of test cases:"
+  echo "Left out (with test case counts):"
   sort "$report" | uniq -c | awk -F '\t' '{
     count = $1 + 0; sub(/^ *[0-9]+ /, "", $1)
     if ($1 != reason) print "  " (reason = $1)

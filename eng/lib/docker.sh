@@ -132,14 +132,14 @@ start_engines() {
   done
   for n in $(seq "$count"); do
     until grep -q Ctrl-C "$state/node-$n-engine.log"; do
-      kill -0 "${engines[$n - 1]}" 2>/dev/null || die "the engine of host-$n did not start"
+      kill -0 "${engines[$n - 1]}" 2>/dev/null || die "the engine on host-$n did not start"
       sleep 0.5
     done
     socket=$(engine_of "$n")
     holder=$(cat "$(dirname "${socket#unix://}")/holder.pid")
     ln -s "/proc/$holder/ns/net" "$state/host-$n"
     ip link add "host-$n" type veth peer name eth0 netns "$holder" && ip link set "host-$n" master switch up &&
-      on_host "$n" ip addr add "$network.$n/24" dev eth0 && on_host "$n" ip link set eth0 up || die "host-$n has no network"
+      on_host "$n" ip addr add "$network.$n/24" dev eth0 && on_host "$n" ip link set eth0 up || die "cannot set up the network for host-$n"
   done
 }
 

@@ -21,7 +21,7 @@ run_named() {
   help_if_requested "${3:-}"
   if ! declare -F "${prefix}_${name//-/_}" >/dev/null; then
     names=$(compgen -A function "${prefix}_" | sed "s/^${prefix}_//; s/_/-/g" | paste -sd ' ')
-    [ -z "$name" ] && name="the name is missing" || name="unknown name '$name'"
+    [ -z "$name" ] && name="a name is required" || name="unknown name '$name'"
     echo "Error: $name. Use one of these names, or --help: $names" >&2
     exit 2
   fi
@@ -89,7 +89,7 @@ need_engine() {
 need_runtimes() {
   local folder=$PWD/artifacts/tools/runtimes
   [ -x "$folder/usr/bin/runsc" ] && return 0
-  echo "Downloading: gVisor"
+  echo "Downloading gVisor"
   # The build in "forky" panics at random, even under a plain "docker run".
   unpack_debian "$folder" trixie download runsc
 }
@@ -124,10 +124,10 @@ need_server() {
   local name=$1 folder=artifacts/tools/$1
   command -v "$name" >/dev/null 2>&1 || [ -x "$folder/usr/bin/$name" ] || [ -x "$folder/usr/sbin/$name" ] && return 0
   if ! command -v apt-get >/dev/null 2>&1; then
-    echo "Error: the program $name is missing. Install it." >&2
+    echo "Error: $name was not found. Install it." >&2
     return 1
   fi
-  echo "Downloading: $name"
+  echo "Downloading $name"
   mkdir -p "$folder"
   (
     cd "$folder" && rm -rf new ./*.deb || exit 1
@@ -144,7 +144,7 @@ unpack_debian() {
   local folder=$1 release=$2 keyring=/usr/share/keyrings/debian-archive-keyring.gpg mirror
   shift 2
   if ! command -v apt-get >/dev/null 2>&1; then
-    echo "Error: the tests need apt-get, to download: ${*:2}" >&2
+    echo "Error: the tests need apt-get to download: ${*:2}" >&2
     return 1
   fi
   [ -e $keyring ] || need debian-archive-keyring $keyring || return 1
@@ -171,7 +171,7 @@ unpack_debian() {
 need_current_docker() {
   local folder=$PWD/artifacts/tools/docker
   [ -x "$folder/usr/sbin/dockerd" ] && return 0
-  echo "Downloading: a current Docker Engine"
+  echo "Downloading a current Docker Engine"
   # The programs need the newer C library, too.
   unpack_debian "$folder" forky download docker.io docker-cli docker-buildx docker-compose containerd runc tini-static libc6 libseccomp2
 }
@@ -182,10 +182,10 @@ need_kubernetes() {
   need openssl openssl iptables iptables && need_engine || return 1
   [ -x "$folder/usr/bin/etcd" ] && return 0
   if ! command -v micromamba >/dev/null 2>&1; then
-    echo "Error: the program micromamba is missing, which downloads Kubernetes. Install it, and add it to PATH." >&2
+    echo "Error: micromamba is required to download Kubernetes. Install it and add it to PATH." >&2
     return 1
   fi
-  echo "Downloading: Kubernetes"
+  echo "Downloading Kubernetes"
   (
     rm -rf "$folder" && mkdir -p "$folder/new" && cd "$folder/new" || exit 1
     micromamba create --yes --prefix "$folder/conda" --override-channels --channel conda-forge kubernetes-{server,node,client}=1.34 coredns || exit 1
@@ -234,7 +234,7 @@ download_packages() (
 need_net11() {
   local folder=$PWD/artifacts/tools/net11 version=11.0.0 platform=linux-$architecture_here framework
   [ ! -e "$folder/host/fxr/$version/libhostfxr.so" ] || return 0
-  echo "Downloading: the runtime of .NET 11"
+  echo "Downloading the .NET 11 runtime"
   rm -rf "$folder"
   download_packages "$folder/new" $version Microsoft.{NETCore,AspNetCore}.App.Runtime."$platform" || return 1
   for framework in Microsoft.NETCore.App Microsoft.AspNetCore.App; do
@@ -273,7 +273,7 @@ need_for_long_tests() {
 # need_dotnet: checks that the .NET SDK specified in global.json is installed.
 need_dotnet() {
   if ! command -v dotnet >/dev/null 2>&1 || ! dotnet --version >/dev/null 2>&1; then
-    echo "Error: the .NET SDK 10 is missing. Install it, and check that 'dotnet --version' works in this folder (see global.json)." >&2
+    echo "Error: the .NET 10 SDK was not found. Install it, and check that 'dotnet --version' works in this folder (see global.json)." >&2
     return 1
   fi
 }
@@ -316,7 +316,7 @@ count_tests() {
 # show_failures LOG: prints the first tests that failed.
 show_failures() {
   { grep -a -m 10 -A 25 '^failed ' "$1" || tail -n 40 "$1"; } | grep -av '^passed ' | cut -c 1-400
-  echo "The complete log is $1."
+  echo "The full log is in $1."
 }
 
 # ---- builds
@@ -363,7 +363,7 @@ triple_of() { case "$1" in x64) echo x86_64-linux-gnu ;; arm64) echo aarch64-lin
 need_native() {
   local triple
   triple=$(triple_of "$1")
-  [ -n "$(triple_of "$architecture_here")" ] || { echo "Error: native programs can be built on x64 and arm64, not on $(uname -m)." >&2; return 1; }
+  [ -n "$(triple_of "$architecture_here")" ] || { echo "Error: native binaries can be built only on x64 and arm64, not on $(uname -m)." >&2; return 1; }
   need_dotnet || return 1
   if [ "$1" != "$architecture_here" ]; then
     local packages=(clang clang "gcc-${triple//_/-}" "$triple-gcc") library=libc6-dev-arm64-cross
@@ -390,7 +390,7 @@ publish_native() {
   # The list of restored packages is shared, though, so the final restore resets it.
   attended dotnet publish "samples/$1" -c Release -r "linux-$2" -p:TreatWarningsAsErrors=false -o "$3" -v:q -nologo \
     "${options[@]}" >"$3.log" 2>&1 </dev/null && dotnet restore "samples/$1" -v:q >>"$3.log" 2>&1 </dev/null && return 0
-  echo "Error: $1 cannot be published for $2. The complete log is in $3.log." >&2
+  echo "Error: failed to publish $1 for $2. The full log is in $3.log." >&2
   grep -E 'error' "$3.log" | sed -E 's/ \[[^]]*\]$//' | sort -u | head -n 20 >&2
   return 1
 }

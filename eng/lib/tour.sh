@@ -112,7 +112,7 @@ no_tasks() { [ "$(ctl task ls --all | awk 'NR > 2' | wc -l)" -eq 0 ]; }
 
 must_be_free() { # HOST:PORT
   if (exec 3<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null; then
-    echo "Error: another program uses $1. Stop it, or set SWARM_WALKTHROUGH_ADDRESS to another address." >&2
+    echo "Error: $1 is already in use. Stop the program that is using it, or set SWARM_WALKTHROUGH_ADDRESS to another address." >&2
     exit 1
   fi
 }

@@ -59,7 +59,7 @@ case "${1:-}" in
       baseline=$(pack_baseline "$release")
       options+=("-p:SwarmBaseline=$baseline")
     else
-      echo "There is no release yet, so the API is compared with nothing."
+      echo "Skipping the API comparison because there is no previous release."
     fi
     ;;
 esac
@@ -84,11 +84,11 @@ complain() {
 check_pages() {
   local spec=$3 line
   for line in '<license type="expression">Apache-2.0</license>' '<readme>README.md</readme>' '<icon>icon.png</icon>' '<tags>' '<releaseNotes>'; do
-    grep -qF "$line" <<<"$spec" || complain "$1: $line is missing in its description"
+    grep -qF "$line" <<<"$spec" || complain "$1: $line is missing from its nuspec"
   done
   ! grep -q '<description>Package Description' <<<"$spec" || complain "$1: no description"
   # NuGet shows comments as text, and links to other files do not work there.
-  ! unzip -p "$2" README.md | grep -nE '<!--|\]\([^h#]' || complain "$1: these lines of its README do not work outside of the repository"
+  ! unzip -p "$2" README.md | grep -nE '<!--|\]\([^h#]' || complain "$1: these README lines do not work outside the repository"
 }
 
 # check_library PACKAGE FILE SPEC: checks the dependencies and symbols of a package with an assembly.
@@ -126,7 +126,7 @@ for package in $expected; do
 done
 
 grep -q '<projectUrl>' <<<"${spec:-}" || cat <<'TEXT'
-RepositoryUrl is empty. So the packages have no project page, and their READMEs do not link to the documentation.
+RepositoryUrl is empty, so the packages have no project page, and their READMEs do not link to the documentation.
 Set it in Directory.Build.props before you publish packages, or run: RepositoryUrl=https://github.com/OWNER/NAME eng/release/pack.sh
 TEXT
 [ $bad = 0 ] && echo "$(wc -l <<<"$made") packages in $out are correct."

@@ -20,7 +20,7 @@ restore() {
 
 mkdir -p artifacts/public-api
 for package in "${packages[@]}"; do
-  [ -f "src/$package/PublicAPI.Shipped.txt" ] || { echo "Error: src/$package/PublicAPI.Shipped.txt does not exist. Check the name of the package." >&2; exit 1; }
+  [ -f "src/$package/PublicAPI.Shipped.txt" ] || { echo "Error: src/$package/PublicAPI.Shipped.txt does not exist. Check the package name." >&2; exit 1; }
 done
 for package in "${packages[@]}"; do
   rm -f "artifacts/public-api/$package.sarif"
@@ -34,7 +34,7 @@ for package in "${packages[@]}"; do
   if ! dotnet build "src/$package" -c Release -v:q -nologo -p:SwarmWritePublicApi=true >artifacts/public-api/build.log 2>&1 \
     || [ ! -f "artifacts/public-api/$package.sarif" ]; then
     grep -E "error" artifacts/public-api/build.log | sort -u >&2 || true
-    echo "Error: src/$package does not build. The lists have not changed. Fix the errors above, then run this script again." >&2
+    echo "Error: src/$package does not build. The API files were not changed. Fix the errors above, then run this script again." >&2
     exit 1
   fi
 done

@@ -85,11 +85,11 @@ Installed-Size: $(du -sk "$tree/usr" | cut -f1)
 Depends: $depends
 Recommends: ca-certificates
 Suggests: docker.io | docker-ce, nftables
-Description: node and command-line client of Swarm clusters
- Swarm runs services on the machines of a cluster: containers, or programs of
- the machines. This package contains the node (swarmd), which runs as a service
- of systemd, the command-line client (swarmctl), and a tool that reads the
- state of a stopped manager (swarm-rafttool).
+Description: Swarm cluster node and command-line client
+ Swarm runs services, as containers or local processes, across a cluster of
+ machines. This package contains the node daemon (swarmd), which runs as a
+ systemd service, the command-line client (swarmctl), and a tool for inspecting
+ the state of a stopped manager (swarm-rafttool).
 TEXT
   chmod -R go-w "$tree"
   dpkg-deb --root-owner-group -Zxz --build "$tree" "$out/swarmd_${debian_version}_$debian.deb" >/dev/null
@@ -102,7 +102,7 @@ make_image() {
     "-p:RuntimeIdentifier=linux-$1" "-p:PublishDir=$PWD/$2/" "-p:ContainerImageTags=\"$version;latest\"" "-p:ContainerVersion=$version" \
     "-p:ContainerArchiveOutputPath=$out/swarmd-$version-linux-$1-image.tar" "${base[@]}" </dev/null >"$log" 2>&1 && return
   grep -v ' at ' "$log" | head -n 3 | cut -c 1-400 >&2
-  echo "The .NET SDK reads the base image from a registry. Check the connection, or select an image of your own registry with --base-image." >&2
+  echo "The .NET SDK pulls the base image from a registry. Check your connection, or select an image from your own registry with --base-image." >&2
   return 1
 }
 
@@ -142,7 +142,7 @@ need_dotnet || exit 1
 for architecture in "${architectures[@]}"; do need_native "$architecture" || exit 1; done
 mkdir -p "$out" && out=$(cd "$out" && pwd) || exit 1
 version=$(dotnet msbuild samples/swarmd -restore -t:MinVer -getProperty:Version -p:Configuration=Release) && [ -n "$version" ] ||
-  { echo "Error: the version cannot be determined: $version" >&2; exit 1; }
+  { echo "Error: cannot determine the version: $version" >&2; exit 1; }
 debian_version=${version/-/\~} # '~' sorts previews before the release
 for architecture in "${architectures[@]}"; do
   files=artifacts/native/$architecture/files

@@ -51,12 +51,12 @@ internal static class HttpConnection
     {
         if (request is not [var method, var target, ['H', 'T', 'T', 'P', '/', '1', '.', ..]])
         {
-            return (400, "this is not HTTP/1\n", null);
+            return (400, "expected an HTTP/1 request\n", null);
         }
 
         if (method is not "GET")
         {
-            return (405, "only GET here\n", null);
+            return (405, "only GET is supported\n", null);
         }
 
         const string exit = "/exit?code=";

@@ -112,7 +112,7 @@
       ansible.builtin.fail:
         msg: >-
           The cluster exists, but no manager responds{{ ': ' + swarm_response.stderr if swarm_response.stderr | default('') else '' }}.
-          Start the managers, then run this playbook again. If most of them are lost, see docs/guides/recover.md.
+          Start the managers, then run this playbook again. If most of them are lost, see docs/guides/backup.md.
       when: groups.swarm_nodes is defined and groups.swarm_ready_managers is not defined
 
     - name: Fail if an offline machine might already host the cluster

@@ -43,7 +43,7 @@ internal sealed class DefaultJobOutbox(IServiceProvider services) : JobOutbox
         if (!context.Database.IsRelational())
         {
             throw new InvalidOperationException(
-                $"The outbox needs a relational database, but {name} uses {context.Database.ProviderName}. In tests, use SQLite."
+                $"The outbox requires a relational database, but {name} uses {context.Database.ProviderName}. In tests, use SQLite."
             );
         }
 

@@ -61,7 +61,7 @@ internal sealed class PendingOutboxRows(DbContext context, ILogger logger)
                 {
                     throw new InvalidOperationException(
                         "This context still tracks changes from an earlier transaction, and would save them without their jobs. "
-                            + "Call ChangeTracker.Clear() or use a new context, and then repeat the whole transaction."
+                            + "Call ChangeTracker.Clear() or use a new context, and then retry the whole transaction."
                     );
                 }
 

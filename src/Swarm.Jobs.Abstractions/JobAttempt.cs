@@ -91,7 +91,7 @@ public class JobAttempt
         if (Encoding.UTF8.GetByteCount(text) is > MaxTextBytes and var bytes)
         {
             throw new PermanentJobException(
-                $"The result has {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database."
+                $"The result is {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database."
             );
         }
 
@@ -131,7 +131,7 @@ public class JobAttempt
         int bytes = Encoding.UTF8.GetByteCount(checkpoint);
         if (bytes > MaxTextBytes)
         {
-            string message = $"The checkpoint has {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database.";
+            string message = $"The checkpoint is {bytes} bytes, but the limit is {MaxTextBytes}. Store larger data in your database.";
             return Task.FromException(new ArgumentException(message, nameof(checkpoint)));
         }
 

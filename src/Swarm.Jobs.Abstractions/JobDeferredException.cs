@@ -13,7 +13,7 @@ public sealed class JobDeferredException : Exception
     /// <param name="delay">The delay before the next attempt, up to 366 days. Negative values are treated as zero.</param>
     /// <exception cref="ArgumentOutOfRangeException">The delay is too long.</exception>
     public JobDeferredException(TimeSpan delay)
-        : base($"The job runs again in {delay}.")
+        : base($"The job will run again in {delay}.")
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, TimeSpan.FromDays(366));
         Delay = delay < TimeSpan.Zero ? TimeSpan.Zero : delay;

@@ -24,14 +24,17 @@ public static class JobId
         if (!IsKind(kind))
         {
             throw new ArgumentException(
-                $"Use a kind of 1 to {MaxKindLength} letters, digits, dots, hyphens and underscores.",
+                $"The kind must consist of 1 to {MaxKindLength} letters, digits, dots, hyphens and underscores.",
                 nameof(kind)
             );
         }
 
         return IsKey(uniqueKey)
             ? $"{kind.ToLowerInvariant()}:{uniqueKey}"
-            : throw new ArgumentException($"Use a key of 1 to {MaxKeyLength} characters, without control characters.", nameof(uniqueKey));
+            : throw new ArgumentException(
+                $"The key must be 1 to {MaxKeyLength} characters long, with no control characters.",
+                nameof(uniqueKey)
+            );
     }
 
     /// <summary>Splits an ID into its lowercase kind and its key.</summary>

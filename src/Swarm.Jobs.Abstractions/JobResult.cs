@@ -10,7 +10,7 @@ namespace Swarm.Jobs;
 /// <remarks>Unlike a result from the host, an instance that you create does not deserialize members without a public setter.</remarks>
 public class JobResult
 {
-    internal const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
+    internal const string NeedsReflection = "JSON serialization requires reflection. Use the overload that takes a JsonTypeInfo.";
 
     internal static readonly JobResult Empty = new();
 

@@ -6,7 +6,7 @@ public class PermanentJobException : Exception
 {
     /// <summary>Creates the exception with a default message.</summary>
     public PermanentJobException()
-        : this("No retry can help.") { }
+        : this("The job failed permanently and will not be retried.") { }
 
     /// <summary>Creates the exception with the specified message.</summary>
     /// <param name="message">The error message to record for the job.</param>

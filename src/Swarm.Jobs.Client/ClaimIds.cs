@@ -55,7 +55,7 @@ public static class ClaimIds
             WorkKind.Job => $"the job kind '{GetName(work)}'",
             WorkKind.Keyed => $"the keyed work '{GetName(work)}'",
             WorkKind.LeaderOnly => $"the leader-only work '{GetName(work)}'",
-            _ => "the table of locks",
+            _ => "the lock table",
         };
 
     /// <summary>Describes a claim for a message, for example "the job 'mail:order-7'".</summary>

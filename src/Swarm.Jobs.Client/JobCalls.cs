@@ -26,7 +26,8 @@ internal static class JobCalls
         {
             throw new SwarmException(
                 SwarmErrorCode.Unimplemented,
-                "this manager or the leader has no queues, keyed work or locks. Use AddSwarmNode, AddJobs or swarmd on every manager",
+                "this manager or the leader does not support jobs, keyed work or locks. "
+                    + "Use AddSwarmNode, AddJobs or swarmd on every manager",
                 e
             );
         }

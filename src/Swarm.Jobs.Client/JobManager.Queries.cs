@@ -74,7 +74,7 @@ internal sealed partial class JobManager
 
         ClaimCommand after = options.After is null
             ? new ClaimCommand()
-            : ToTarget(options.After) ?? throw new ArgumentException("After must be a job id from the previous page.", nameof(options));
+            : ToTarget(options.After) ?? throw new ArgumentException("After must be a job ID from the previous page.", nameof(options));
         var jobs = new List<JobInfo>();
         foreach (string work in await SelectWorkAsync(options, cancellationToken))
         {
@@ -196,7 +196,7 @@ internal sealed partial class JobManager
         new(
             SwarmErrorCode.NotFound,
             $"the job '{ForeignText.Clean(id)}' does not exist. It was never enqueued, was deleted, or is older than the history. "
-                + "Use the id that EnqueueAsync returned, which has the form 'kind:key'"
+                + "Use the ID that EnqueueAsync returned, which has the form 'kind:key'"
         )
         {
             Reason = ClaimReasons.ClaimNotFound,
@@ -282,8 +282,8 @@ internal sealed partial class JobManager
             ),
             State.Succeeded => connection.CreateResult(job.Job.Result.ToStringUtf8()),
             State.Cancelled => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was canceled"),
-            State.Failed => throw new JobFailedException($"{ClaimIds.Describe(job)} has failed: {job.Error}", ToInfo(job, isArchived)),
-            _ => throw new JobFailedException($"an attempt of {ClaimIds.Describe(job)} has failed: {job.Error}", ToInfo(job)),
+            State.Failed => throw new JobFailedException($"{ClaimIds.Describe(job)} failed: {job.Error}", ToInfo(job, isArchived)),
+            _ => throw new JobFailedException($"an attempt of {ClaimIds.Describe(job)} failed: {job.Error}", ToInfo(job)),
         };
 
     private async Task<JobDetails?> FindDetailsAsync(ClaimCommand target, CancellationToken cancellationToken)

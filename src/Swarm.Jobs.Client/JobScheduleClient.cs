@@ -19,7 +19,10 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
         TJob job,
         JobScheduleOptions? options = null,
         CancellationToken cancellationToken = default
-    ) => throw new NotSupportedException("Setting a schedule needs its job type. Call AddJob or AddJobSender, and inject IJobSchedules.");
+    ) =>
+        throw new NotSupportedException(
+            "Setting a schedule requires a registered job type. Call AddJob or AddJobSender, and inject IJobSchedules."
+        );
 
     /// <inheritdoc/>
     public async Task<JobScheduleInfo?> FindAsync(string id, CancellationToken cancellationToken = default)
@@ -84,7 +87,10 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
         ArgumentNullException.ThrowIfNull(id);
         return ForeignText.IsPrintable(id, ClaimLimits.MaxScheduleIdLength)
             ? id
-            : throw new ArgumentException($"Use 1 to {ClaimLimits.MaxScheduleIdLength} printable characters.", nameof(id));
+            : throw new ArgumentException(
+                $"The ID must consist of 1 to {ClaimLimits.MaxScheduleIdLength} printable characters.",
+                nameof(id)
+            );
     }
 
     private static JobScheduleInfo ToInfo(JobSchedule schedule)

@@ -10,20 +10,20 @@ public static class WaitReasons
     public static string Describe(WaitReason reason) =>
         reason switch
         {
-            WaitReason.Delay => "the end of its delay",
+            WaitReason.Delay => "its delay to elapse",
             WaitReason.RetryDelay => "its next attempt",
-            WaitReason.Paused => "the end of the pause",
-            WaitReason.Group => "the earlier ones of its group",
-            WaitReason.NoHost => "a host that has its code",
-            WaitReason.NoReadyHost => "a host that has started, and is active",
-            WaitReason.NoCapacity => "a free place (Concurrency)",
-            WaitReason.NoSpace => "space, which the results of ended jobs use (Retention)",
-            WaitReason.Quorum => "a cluster that can lose a manager, because it may have ended its last host",
-            WaitReason.Quarantined => "the end of other suspects, because it may have ended its last host",
-            WaitReason.LostHosts => "the return or removal of its three lost hosts, or for a retry",
-            WaitReason.Limit => "room in the limits of its queue, partition or kind (Limits, MaxConcurrency)",
-            WaitReason.Predecessor => "the success of the job that it follows",
-            WaitReason.Batch => "the end of its batch",
+            WaitReason.Paused => "the pause to be lifted",
+            WaitReason.Group => "earlier entries in its group",
+            WaitReason.NoHost => "a host that can run it",
+            WaitReason.NoReadyHost => "a host that is ready and active",
+            WaitReason.NoCapacity => "free capacity (Concurrency)",
+            WaitReason.NoSpace => "storage space used by the results of finished jobs (Retention)",
+            WaitReason.Quorum => "the cluster to be able to lose a manager, because it may have crashed its last host",
+            WaitReason.Quarantined => "other suspects to finish, because it may have crashed its last host",
+            WaitReason.LostHosts => "its three lost hosts to return or be removed, or a manual retry",
+            WaitReason.Limit => "room under its queue, partition or kind limits (Limits, MaxConcurrency)",
+            WaitReason.Predecessor => "its predecessor to succeed",
+            WaitReason.Batch => "its batch to complete",
             _ => "",
         };
 }

@@ -56,14 +56,17 @@ public static class JobServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(file);
         if (services.Any(static s => s.ServiceType == typeof(SwarmNode)))
         {
-            throw new InvalidOperationException("A program with a node needs no client file. Remove AddSwarmJobClient, or AddSwarmNode.");
+            throw new InvalidOperationException(
+                "A cluster node does not need a client file. Call AddSwarmJobClient or AddSwarmNode, but not both."
+            );
         }
 
         services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
         services.AddSingleton<JobSink>(s =>
             s.GetServices<ClaimWork>().FirstOrDefault(static work => work.IsOffered) is { } work
                 ? throw new InvalidOperationException(
-                    $"This process is not a cluster node, so it cannot run {ClaimIds.Describe(work.Offer.Work)}. Use AddJobSender, or AddSwarmNode."
+                    $"This process is not a cluster node, so it cannot run {ClaimIds.Describe(work.Offer.Work)}. "
+                        + "Use AddJobSender to only enqueue jobs, or call AddSwarmNode."
                 )
                 : new RemoteJobSink(SwarmClient.Connect(file))
         );

@@ -110,8 +110,8 @@ public sealed class JobsFeature : ManagerFeature
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"this host has too little memory to become a manager. The cluster stores {ClaimSpace.Format(bytes)} of jobs and keys, "
-                    + $"but the {ClaimSpace.Format(memory)} that .NET can use here hold only {ClaimSpace.Format(budget.Bytes)}. "
-                    + "Give this host as much memory as the other managers, or empty the queues"
+                    + $"but the {ClaimSpace.Format(memory)} available to .NET here has room for only {ClaimSpace.Format(budget.Bytes)}. "
+                    + "Give this host as much memory as the other managers, or drain the queues"
             );
         }
     }

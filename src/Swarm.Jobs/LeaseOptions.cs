@@ -48,17 +48,17 @@ public sealed class LeaseOptions
         {
             if (options.Duration < MinDuration || options.Duration > ClaimLimits.MaxLeaseDuration)
             {
-                return ValidateOptionsResult.Fail("LeaseOptions.Duration must be from 6 s to 15 s");
+                return ValidateOptionsResult.Fail("LeaseOptions.Duration must be between 6 and 15 seconds");
             }
 
             if (options.LongJobDuration < options.Duration || options.LongJobDuration > ClaimLimits.MaxLongLeaseDuration)
             {
-                return ValidateOptionsResult.Fail("LeaseOptions.LongJobDuration must be from Duration to 1 hour");
+                return ValidateOptionsResult.Fail("LeaseOptions.LongJobDuration must be between Duration and 1 hour");
             }
 
             return options.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken
                 ? ValidateOptionsResult.Success
-                : ValidateOptionsResult.Fail("LeaseOptions.MinFencingToken must be from 0 to 2^62");
+                : ValidateOptionsResult.Fail("LeaseOptions.MinFencingToken must be between 0 and 2^62");
         }
     }
 }

@@ -119,7 +119,7 @@ public sealed class ComposeTests : IDisposable
 
         await response;
         Assert.Equal(exitCode, result.ExitCode);
-        string expected = exitCode == 0 ? "" : $"http://127.0.0.1:{port}/health does not respond with success\n";
+        string expected = exitCode == 0 ? "" : $"http://127.0.0.1:{port}/health did not return a success status\n";
         Assert.Equal(expected, result.Output);
     }
 

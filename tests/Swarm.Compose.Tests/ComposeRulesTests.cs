@@ -28,8 +28,8 @@ public sealed class ComposeRulesTests
         ),
         ("compose-kind", "services:\n  - web\n", "compose.yml:2: services must be a mapping, not a list"),
         ("compose-kind", "- a\n", "compose.yml:1 must be a mapping, not a list"),
-        ("compose-kind", "services:\n  web:\n    image: [nginx]\n", "compose.yml:3: services.web.image must be a text, not a list"),
-        ("compose-kind", "services: { web: { image: a, ports: 80 } }", "compose.yml:1: services.web.ports must be a list, not a text"),
+        ("compose-kind", "services:\n  web:\n    image: [nginx]\n", "compose.yml:3: services.web.image must be a scalar, not a list"),
+        ("compose-kind", "services: { web: { image: a, ports: 80 } }", "compose.yml:1: services.web.ports must be a list, not a scalar"),
         (
             "compose-repeated-key",
             "services: {}\nservices: {}\n",

@@ -103,7 +103,7 @@ public sealed class IncludeTests
         const string Main = "include: [a.yml, b.yml]";
         if (services is null)
         {
-            Assert.Contains("has the same key, and this file includes it: rename one of them", Composed.Reject(Main, files).Message);
+            Assert.Contains("is included by this file and defines the same key on line", Composed.Reject(Main, files).Message);
             return;
         }
 

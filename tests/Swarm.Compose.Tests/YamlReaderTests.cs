@@ -67,7 +67,7 @@ public sealed class YamlReaderTests
     [InlineData("a: 1\n---\nb: 2\n", "compose-yaml", "c.yml:2: invalid YAML: the file has multiple documents")]
     [InlineData("a: &x [*x]\n", "compose-yaml", "c.yml:1: a: invalid YAML: the anchor &x is not defined before this line")]
     [InlineData("a: 1\nb: 2\na: 3\n", "compose-repeated-key", "c.yml:3: a is a duplicate key: remove one of them")]
-    [InlineData("a:\n  <<: 1\n", "compose-kind", "c.yml:2: a.<< must be a mapping, not a text")]
+    [InlineData("a:\n  <<: 1\n", "compose-kind", "c.yml:2: a.<< must be a mapping, not a scalar")]
     public void Read_InvalidText_IsRejectedWithItsLine(string yaml, string reason, string start)
     {
         SwarmException error = Assert.Throws<SwarmException>(() => YamlReader.Read("c.yml", yaml));

@@ -30,7 +30,7 @@ public sealed class ProblemTests(LargeCluster cluster)
         await tab.ClickAsync(".story a", "Output");
 
         await tab.SeeAsync(".log .stderr", "ERROR cannot connect to the database");
-        await tab.SeeAsync(".log .colour-1", "ERROR");
+        await tab.SeeAsync(".log .color-1", "ERROR");
     }
 
     [Fact]

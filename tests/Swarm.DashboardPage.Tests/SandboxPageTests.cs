@@ -46,7 +46,7 @@ public sealed class SandboxPageTests
         // The node and task pages handle a task without a service, and lead back to its sandbox.
         await tab.ClickAsync("td a", "node-1");
         await tab.ClickAsync("td a", $"sandbox.{lab.TaskId}");
-        await tab.SeeAsync(".story", "runs on node-1");
+        await tab.SeeAsync(".story", "is running on node-1");
         await tab.ClickAsync(".facts a", "sandbox");
         await tab.SeeAsync("header", "1 of 1, newest first");
         await tab.ClickAsync("td a", "Logs");

@@ -100,7 +100,7 @@ public sealed class PrivateEngineTests
 
         var rejected = await Assert.ThrowsAsync<PrivateEngineException>(() => engine.PauseAsync(Cancel));
 
-        Assert.Contains("does not run", rejected.Message, StringComparison.Ordinal);
+        Assert.Contains("is not running", rejected.Message, StringComparison.Ordinal);
     }
 
     [Fact]

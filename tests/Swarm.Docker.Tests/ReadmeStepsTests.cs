@@ -39,7 +39,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     public async Task ExecutorsDocument_CommandsOfOneNodeWithTwoExecutors_GiveContainersAndProcesses()
     {
         using var shell = new DocumentedShell();
-        string commands = Assert.Single(DocumentedShell.Blocks("docs/reference/executors.md", "Several on one node"));
+        string commands = Assert.Single(DocumentedShell.Blocks("docs/reference/executors.md", "Run several executors on one node"));
 
         ToolResult done = await shell.RunAsync(WithOwnImage(commands), Environment);
 

@@ -52,14 +52,25 @@ public static partial class DocumentedPage
     /// </param>
     /// <param name="replaced">Substitutions to apply to the commands, such as image names.</param>
     /// <returns>A bash script that expects <c>SWARM_SOCKET</c> to be set.</returns>
-    public static string CreateScript(string document, string directory, params (string From, string To)[] replaced)
+    public static string CreateScript(string document, string directory, params (string From, string To)[] replaced) =>
+        BuildScript(document, File.ReadAllText(Path.Combine(Tool.Root, document)), directory, replaced);
+
+    /// <summary>Creates a script like <see cref="CreateScript"/>, but only from the section with the specified heading.</summary>
+    public static string CreateSectionScript(
+        string document,
+        string heading,
+        string directory,
+        params (string From, string To)[] replaced
+    ) => BuildScript(document, DocumentedShell.Section(document, heading), directory, replaced);
+
+    private static string BuildScript(string document, string markdown, string directory, (string From, string To)[] replaced)
     {
         Launcher.CreateAll(directory);
         var script = new StringBuilder()
             .AppendLine($"cd '{directory}'; export PATH='{directory}/bin':$PATH")
             .AppendLine(Prelude.Replace("LIMIT", $"{TestLimits.HangSeconds}", StringComparison.Ordinal));
         int blocks = 0;
-        foreach (Match part in Part().Matches(File.ReadAllText(Path.Combine(Tool.Root, document))))
+        foreach (Match part in Part().Matches(markdown))
         {
             if (part.Groups["until"] is { Success: true, Value: var condition })
             {

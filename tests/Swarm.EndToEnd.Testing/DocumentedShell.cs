@@ -19,13 +19,16 @@ public sealed partial class DocumentedShell : IDisposable
     /// <summary>Gets the shell code blocks in a document section.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
     /// <param name="heading">The section heading.</param>
-    public static string[] Blocks(string document, string heading)
+    public static string[] Blocks(string document, string heading) =>
+        [.. Block().Matches(Section(document, heading)).Select(m => m.Groups[1].Value)];
+
+    /// <summary>Gets the text of a document section, including its subsections.</summary>
+    /// <param name="document">The document path, relative to the repository root.</param>
+    /// <param name="heading">The section heading.</param>
+    public static string Section(string document, string heading)
     {
         string text = File.ReadAllText(Path.Combine(Tool.Root, document));
-        string chapter = Regex
-            .Split(text, "^## ", RegexOptions.Multiline)
-            .Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
-        return [.. Block().Matches(chapter).Select(m => m.Groups[1].Value)];
+        return Regex.Split(text, "^## ", RegexOptions.Multiline).Single(c => c.StartsWith(heading + "\n", StringComparison.Ordinal));
     }
 
     /// <summary>Gets the README's quick start commands, omitting the build step because the executables are already built.</summary>

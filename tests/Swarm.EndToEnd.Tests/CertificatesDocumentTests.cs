@@ -4,10 +4,10 @@ using Swarm.Rpc;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands of docs/guides/certificates.md with a cluster of real processes.</summary>
+/// <summary>Runs the certificate commands in docs/guides/security.md with a cluster of real processes.</summary>
 public sealed class CertificatesDocumentTests : IDisposable
 {
-    private const string Document = "docs/guides/certificates.md";
+    private const string Document = "docs/guides/security.md";
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-certificates-").FullName;
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
@@ -17,7 +17,7 @@ public sealed class CertificatesDocumentTests : IDisposable
     {
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 2);
         (await cluster.CreateSleeperAsync("web", 2)).Succeeded();
-        string first = (await RunAsync(cluster, "# Replace certificates")).Output;
+        string first = (await RunAsync(cluster, "Manage node certificates")).Output;
         Assert.StartsWith("-----BEGIN CERTIFICATE-----", first, StringComparison.Ordinal);
         await RunScriptAsync(cluster, "swarmctl client create alice");
 
@@ -25,7 +25,7 @@ public sealed class CertificatesDocumentTests : IDisposable
         NodeProcess worker = cluster.StartWorker("node-4");
         await cluster.WaitForNodesAsync(4);
         Assert.Equal(0, await worker.StopAsync());
-        ToolResult replaced = await RunAsync(cluster, "Replace the root certificate");
+        ToolResult replaced = await RunAsync(cluster, "Rotate the root certificate");
         Assert.Contains("new certificates: 3/4 nodes, not available: node-4\n", replaced.Error, StringComparison.Ordinal);
         Assert.NotEqual(first, replaced.Output);
 
@@ -46,7 +46,7 @@ public sealed class CertificatesDocumentTests : IDisposable
             TestContext.Current.CancellationToken
         );
         await using ExternalCaServer server = await ExternalCaServer.StartAsync(external);
-        ToolResult signed = await RunAsync(cluster, "Let another authority sign", server.Address);
+        ToolResult signed = await RunAsync(cluster, "Use an external CA", server.Address);
         Assert.Equal(external.CertificatePem, ByteString.CopyFromUtf8(signed.Output));
         await cluster.ReadTokenAsync();
         cluster.StartWorker("node-6");
@@ -54,7 +54,7 @@ public sealed class CertificatesDocumentTests : IDisposable
         Assert.InRange(server.Signed.Count, 6, 100);
 
         // All changes were invisible for the service and for the client.
-        Assert.Contains("node-6", (await RunAsync(cluster, "Start a cluster that was off for months")).Output, StringComparison.Ordinal);
+        Assert.Contains("node-6", (await RunAsync(cluster, "Renew expired certificates")).Output, StringComparison.Ordinal);
         Assert.Contains(
             "node-6",
             (await RunScriptAsync(cluster, "swarmctl --client alice.swarm node ls")).Output,

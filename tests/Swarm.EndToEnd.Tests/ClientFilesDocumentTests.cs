@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands and the program for client files in docs/guides/client-files.md.</summary>
+/// <summary>Runs the commands and the program for client files in docs/guides/security.md.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ClientFilesDocumentTests(OneWorkerCluster fixture) : IDisposable
 {
-    private const string Document = "docs/guides/client-files.md";
+    private const string Document = "docs/guides/security.md";
 
     private readonly ProcessCluster _cluster = fixture.Cluster;
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-clients-").FullName;

@@ -90,7 +90,7 @@ public sealed class HttpsTests
         await Eventually.TrueAsync(
             () =>
                 cluster.ManagerProcess.Output.Contains(
-                    $"the name {Host} does not point to a gateway of this cluster",
+                    $"{Host} does not point to a gateway of this cluster",
                     StringComparison.Ordinal
                 ),
             () => cluster.ManagerProcess.Output

@@ -56,7 +56,7 @@ public sealed class MetricsListenerTests : IDisposable
             Path.Combine(Tool.Root, "docs", "guides", "monitoring.md"),
             TestContext.Current.CancellationToken
         );
-        string options = Regex.Match(document, "(?m)^swarmd (.+)$").Groups[1].Value;
+        string options = Regex.Match(document, "(?m)^swarmd (--listen-metrics .+)$").Groups[1].Value;
         await using NodeProcess node = StartWith(options.Replace("127.0.0.1:9323", address, StringComparison.Ordinal).Split(' '));
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         string ready = "";

@@ -64,14 +64,14 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
         await cluster.WaitUntilAsync("a task shows the reason", async () =>
             (await cluster.CtlAsync("task", "ls"))
                 .Lines.Where(static l => l.Contains(" crowd.", StringComparison.Ordinal))
-                .Any(static l => l.Contains("network small has no free address", StringComparison.Ordinal))
+                .Any(static l => l.Contains("network small has no free addresses", StringComparison.Ordinal))
         );
 
         // A full network does not prevent the check of others.
         (await cluster.CtlAsync("network", "create", "large")).Succeeded();
         ToolResult doctor = await cluster.CtlFromOutsideAsync("network", "doctor", "--network", "small", "--network", "large");
         Assert.Contains("from 3 nodes.", doctor.Output, StringComparison.Ordinal);
-        Assert.Contains("network small has no free address, so it was not checked", doctor.Output, StringComparison.Ordinal);
+        Assert.Contains("network small has no free addresses, so it was not checked", doctor.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("fix this on", doctor.Output, StringComparison.Ordinal);
 
         await cluster.RemoveAsync("crowd");

@@ -161,8 +161,9 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
             file = Path.Combine(directory, "commands.sh");
         string server =
             $"--runtime process --command {Tool.Replica} --args=--address --args 0.0.0.0 --args=--port --args 80 --running-when-listening";
-        string script = DocumentedPage.CreateScript(
-            "docs/guides/client-address.md",
+        string script = DocumentedPage.CreateSectionScript(
+            "docs/guides/networking.md",
+            "Preserve the client IP address",
             directory,
             ("--image traefik/whoami", server),
             ("192.0.2.", "192.168.77."),

@@ -58,7 +58,7 @@ public sealed class NodeExampleTests : IDisposable
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(managers: 1, workers: 0);
         ExampleNodes.Client = cluster.Client;
 
-        await DocumentedCode.RunAsync("docs/guides/client-files.md", "WorkerClients.Label", _client);
+        await DocumentedCode.RunAsync("docs/guides/security.md", "WorkerClients.Label", _client);
 
         Assert.Equal("read-only", (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).GetWorkerClients());
     }

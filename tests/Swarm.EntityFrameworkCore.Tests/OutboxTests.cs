@@ -134,7 +134,7 @@ public abstract class OutboxTests : IAsyncLifetime
     {
         await _host.StartAsync();
         await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("orphan"), new() { After = "mail:typo" }));
-        await WaitForHealthAsync("there is no such job");
+        await WaitForHealthAsync("that job does not exist");
 
         await CommitAsync(static jobs => jobs.EnqueueManyAsync(Enumerable.Repeat(new Parcel(), 300)));
         await CommitAsync(static jobs => jobs.EnqueueAsync(new Mail("other")));

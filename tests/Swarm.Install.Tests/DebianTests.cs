@@ -18,7 +18,7 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
         string printed = await cluster.Machines.SucceedAsync("node-4", "apt-get install -y ./swarmd_*_amd64.deb && swarmctl version");
         string state = await cluster.Machines.SucceedAsync("node-4", "systemctl is-enabled swarmd || systemctl is-active swarmd || true");
 
-        Assert.Contains("swarmd is installed, but does not run yet.", printed, StringComparison.Ordinal);
+        Assert.Contains("swarmd is installed but not running yet.", printed, StringComparison.Ordinal);
         Assert.Equal("disabled\ninactive\n", state);
     }
 
@@ -40,7 +40,7 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
         string version = await cluster.Machines.SucceedAsync("node-2", Version);
         string tasks = await cluster.Machines.SucceedAsync("node-2", Tasks);
 
-        await InstallPage.RunAsync("Upgrade", cluster.Machines, cluster.Replaced);
+        await InstallPage.RunAsync("Upgrade a cluster", cluster.Machines, cluster.Replaced);
 
         Assert.Equal(version + ".1", await cluster.Machines.SucceedAsync("node-2", Version));
         Assert.NotEqual(node, await cluster.Machines.SucceedAsync("node-2", "systemctl show swarmd --property MainPID"));
@@ -72,7 +72,7 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
             """
         );
 
-        Assert.Contains("This node has not left its cluster. Its tasks can still run", printed, StringComparison.Ordinal);
+        Assert.Contains("This node has not left its cluster. Its tasks may still be running", printed, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed class DebianTests(DebianCluster cluster) : IClassFixture<DebianClu
         };
 
         string nodes = await InstallPage.RunAsync(
-            "Your own computer",
+            "Install swarmctl on your computer",
             cluster.Machines,
             [("scp root@192.0.2.1:alice.swarm .", cluster.Machines.GetCopyCommand("node-1", "alice.swarm")), .. cluster.Replaced]
         );

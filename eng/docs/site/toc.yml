@@ -5,5 +5,5 @@
   href: api/
 - name: Samples
   href: samples/README.md
-- name: Changes
+- name: Changelog
   href: CHANGELOG.md

@@ -5,9 +5,9 @@ using System.Text.RegularExpressions;
 using Microsoft.Build.Framework;
 
 /// <summary>
-/// Writes the README of a package from the README of its project. NuGet shows it without the other files of the repository, and shows
-/// HTML comments as text. So the task removes comments, and changes links to files of the repository into web addresses. If the
-/// repository has no web address, it keeps only the texts of these links. Code blocks do not change.
+/// Generates a package README from the project's README. NuGet displays it without the rest of the repository and renders HTML
+/// comments as text, so this task strips comments and converts relative links to URLs. If the repository has no URL, only the link
+/// text is kept. Code blocks are left unchanged.
 /// </summary>
 /// <remarks>MSBuild compiles this file when it creates a package. See Package.targets.</remarks>
 public sealed class WritePackageReadme : Microsoft.Build.Utilities.Task
@@ -21,18 +21,18 @@ public sealed class WritePackageReadme : Microsoft.Build.Utilities.Task
     [Required]
     public string Source { get; set; }
 
-    /// <summary>Gets or sets the path of the new file.</summary>
+    /// <summary>Gets or sets the output path.</summary>
     [Required]
     public string Destination { get; set; }
 
-    /// <summary>Gets or sets the root directory of the repository, with a slash at the end.</summary>
+    /// <summary>Gets or sets the repository root, with a trailing slash.</summary>
     [Required]
     public string RepositoryRoot { get; set; }
 
-    /// <summary>Gets or sets the web address of the repository. Can be empty.</summary>
+    /// <summary>Gets or sets the repository URL, which can be empty.</summary>
     public string RepositoryUrl { get; set; }
 
-    /// <summary>Gets or sets the commit to which the links lead. If it is empty, they lead to the newest version.</summary>
+    /// <summary>Gets or sets the commit that links point to. If empty, they point to the latest version.</summary>
     public string Commit { get; set; }
 
     /// <inheritdoc/>
@@ -60,7 +60,7 @@ public sealed class WritePackageReadme : Microsoft.Build.Utilities.Task
         return string.IsNullOrEmpty(RepositoryUrl) ? text : "[" + text + "](" + GetAddress(target) + ")";
     }
 
-    // GitHub and GitLab show a file at this address.
+    // GitHub and GitLab both serve files at this URL.
     private string GetAddress(string target)
     {
         string file = Path.GetFullPath(Path.Combine(Path.GetDirectoryName(Source), target)).Substring(RepositoryRoot.Length);

@@ -20,7 +20,7 @@ internal static class HealthCheckWriter
         read -r _ status _ <&3 && [ "$status" -lt 400 ] || { echo "status ${status:-unknown}"; exit 1; }
         ' "$0" "$1";
         else echo "the image needs wget, curl or bash for this check"; exit 1;
-        fi || { echo "$url does not respond with success"; exit 1; }
+        fi || { echo "$url did not return a success status"; exit 1; }
         """.ReplaceLineEndings(" ");
 
     /// <summary>Generates a resource's health check.</summary>

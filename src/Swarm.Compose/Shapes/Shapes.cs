@@ -180,7 +180,7 @@ internal static class Shapes
     /// <summary>Throws unless the node is a non-null scalar.</summary>
     /// <returns>The scalar.</returns>
     public static ComposeScalar RequireScalar(ComposeNode node) =>
-        node is ComposeScalar { IsNull: false } scalar ? scalar : throw node.Expected("a text");
+        node is ComposeScalar { IsNull: false } scalar ? scalar : throw node.Expected("a scalar");
 
     private static ComposeNode? Apply(Shape shape, ComposeNode node, ComposeScope scope) =>
         node.Merge == MergeMode.Remove ? node : shape(node, scope);

@@ -76,7 +76,7 @@ internal sealed class ComposeScalar(ComposePosition at, string text, bool isQuot
 
     public override bool IsNull => !isQuoted && text is "" or "~" or "null" or "Null" or "NULL";
 
-    public override string Kind => IsNull ? "empty" : "a text";
+    public override string Kind => IsNull ? "empty" : "a scalar";
 
     public override ComposeNode With(MergeMode mode) => new ComposeScalar(At, text, isQuoted, mode);
 

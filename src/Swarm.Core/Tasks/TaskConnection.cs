@@ -5,7 +5,7 @@ namespace Swarm.Core;
 /// A TCP connection to a task. One read and one write can be in progress at a time. Writes are not buffered, and a broken connection throws
 /// <see cref="IOException"/>.
 /// </summary>
-[System.Diagnostics.CodeAnalysis.SuppressMessage("Naming", "CA1710", Justification = "Task streams are the transport that carries it.")]
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Naming", "CA1710", Justification = "The name Stream is used for the transport.")]
 public abstract class TaskConnection : Stream
 {
     /// <inheritdoc/>

@@ -23,7 +23,7 @@ internal sealed class CallOrder
     /// <exception cref="SwarmException">The call is out of order or belongs to another term.</exception>
     public void Accept(CallSequence call, string nodeId, ulong term, IStoreReader state)
     {
-        ClaimErrors.Require(call.Sender.Length <= MaxSenderLength, "the name of the sender is too long");
+        ClaimErrors.Require(call.Sender.Length <= MaxSenderLength, "the sender name is too long");
         if (!_lastCalls.TryGetValue(nodeId, out List<(string Sender, ulong Number)>? senders))
         {
             _lastCalls.Keys.Where(id => state.Get<Node>(id) is null).ToList().ForEach(id => _lastCalls.Remove(id));
@@ -33,7 +33,7 @@ internal sealed class CallOrder
 
         if (call.Term != term || senders.Exists(last => last.Sender == call.Sender && last.Number >= call.Number))
         {
-            throw new SwarmException(SwarmErrorCode.Aborted, "the call is late, or the leader has changed. Send it again");
+            throw new SwarmException(SwarmErrorCode.Aborted, "the call arrived out of order, or the leader has changed. Retry it");
         }
 
         senders.RemoveAll(last => last.Sender == call.Sender);

@@ -22,13 +22,16 @@ internal sealed partial class ClaimCommandBatch
     {
         ClaimErrors.Require(sent is not null, "the command has no job");
         ClaimErrors.Require(sent.Arguments.Length <= ClaimLimits.MaxArgumentBytes, "the data is too large");
-        ClaimErrors.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long, or has a control character");
+        ClaimErrors.Require(sent.Group.Length == 0 || ClaimIds.IsValidKey(sent.Group), "the group is too long or has control characters");
         ValidateDelay(sent.DelayMs);
         ValidateDelay(sent.KeepMs);
         ClaimErrors.Require(sent.Partition.Length == 0 || ClaimIds.IsValidKey(sent.Partition), "the partition is not valid");
         ClaimErrors.Require(sent.Priority is >= -ClaimLimits.MaxPriority and <= ClaimLimits.MaxPriority, "the priority is not valid");
         ClaimErrors.Require(sent.Headers.Length <= ClaimLimits.MaxHeaderBytes, "the headers are too large");
-        ClaimErrors.Require(sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(), "the time is out of range");
+        ClaimErrors.Require(
+            sent.RunAtMs >= 0 && sent.RunAtMs <= ClaimLimits.MaxRunAt.ToUnixTimeMilliseconds(),
+            "the scheduled time is out of range"
+        );
         return new JobSpec
         {
             Group = sent.Group,
@@ -69,7 +72,7 @@ internal sealed partial class ClaimCommandBatch
     {
         Enqueue sent = command.Enqueue;
         ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
-        ClaimErrors.Require(Enum.IsDefined(sent.UniqueUntil), "the leader does not know this value of UniqueUntil. Upgrade all managers");
+        ClaimErrors.Require(Enum.IsDefined(sent.UniqueUntil), "the leader does not support this UniqueUntil value. Upgrade all managers");
         JobSpec job = ValidateJob(sent.Job);
         WorkStatus work = GetQueue(command.Work);
         bool hasReplaced = false;
@@ -92,7 +95,7 @@ internal sealed partial class ClaimCommandBatch
                     && stored.Job is { WaitsForBatch: false, BatchCounts: null }
                 )
                 {
-                    throw WrongState(stored, "exists, and is not the job of a batch. Use another unique key");
+                    throw WrongState(stored, "already exists and is not a batch continuation. Use a different unique key");
                 }
 
                 if (state is State.Waiting or State.Running && sent.Batch.Length > 0 && sent.Batch != stored.Job.Batch)
@@ -194,7 +197,7 @@ internal sealed partial class ClaimCommandBatch
     {
         if (sent.After.Length + sent.Batch.Length > 0 || sent.WaitsForBatch)
         {
-            throw WrongState(stored, "has not ended, so a job with After or with a batch cannot replace it. Use another unique key");
+            throw WrongState(stored, "has not finished, so a job that uses After or a batch cannot replace it. Use a different unique key");
         }
 
         int before = stored.CalculateSize();
@@ -221,7 +224,7 @@ internal sealed partial class ClaimCommandBatch
         Claim? predecessor = FindPredecessor(command, claim);
         if (sent.WaitsForBatch && claims.FindBatch(ClaimIds.Of(claim)) is { IsCanceled: true })
         {
-            throw WrongState(claim, "has a canceled batch whose jobs are still stopping. Try again later, or use another unique key");
+            throw WrongState(claim, "has a canceled batch whose jobs are still stopping. Try again later, or use a different unique key");
         }
 
         BatchRecord? batch = FindOpenBatch(command);
@@ -275,7 +278,7 @@ internal sealed partial class ClaimCommandBatch
 
         ClaimErrors.Require(
             !claim.Job.HasFollowers && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
-            "this job cannot follow another one, because it could wait for itself"
+            "this job cannot be a continuation, because it could end up waiting for itself"
         );
         if (IsOrphanToFail(sent))
         {
@@ -288,15 +291,15 @@ internal sealed partial class ClaimCommandBatch
             string id = ToJobId(sent.After);
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(claim)} cannot follow '{ForeignText.Clean(id)}': there is no such job, "
-                    + "and no proof that it succeeded. Enqueue it first, with a UniqueKey and a Retention that lasts until this call"
+                $"{ClaimIds.Describe(claim)} cannot run after '{ForeignText.Clean(id)}': that job does not exist, "
+                    + "and there is no record that it succeeded. Enqueue it first, with a UniqueKey and a long enough Retention"
             );
         }
 
         return predecessor?.State switch
         {
             null or State.Succeeded => null,
-            State.Cancelled when !sent.IsRelayed => throw WrongState(predecessor, "was cancelled, so no job can follow it"),
+            State.Cancelled when !sent.IsRelayed => throw WrongState(predecessor, "was canceled, so it cannot have continuations"),
             _ => predecessor,
         };
     }
@@ -312,7 +315,10 @@ internal sealed partial class ClaimCommandBatch
         {
             if (!claims.HasSucceeded(cancelled.Job.After))
             {
-                throw WrongState(cancelled, "follows a job that no longer exists. To run it anyway, delete it and enqueue it");
+                throw WrongState(
+                    cancelled,
+                    "is a continuation of a job that no longer exists. To run it anyway, delete it and enqueue it again"
+                );
             }
 
             cancelled.Job.After = "";
@@ -322,7 +328,7 @@ internal sealed partial class ClaimCommandBatch
         switch (predecessor.State)
         {
             case State.Cancelled:
-                throw WrongState(predecessor, "was cancelled, so no job can follow it. Retry it first");
+                throw WrongState(predecessor, "was canceled, so it cannot have continuations. Retry it first");
             case State.Succeeded:
                 cancelled.Job.After = "";
                 break;
@@ -339,7 +345,7 @@ internal sealed partial class ClaimCommandBatch
         {
             ClaimErrors.Require(
                 ClaimIds.Of(predecessor) != batch,
-                "this job follows the end of its own batch, so it would wait for itself"
+                "this job would run after its own batch completes, so it would wait for itself"
             );
 
             // Stop at members of this batch, whose predecessors were checked when they were added.
@@ -352,7 +358,7 @@ internal sealed partial class ClaimCommandBatch
     {
         if (existing.Job.Batch.Length > 0)
         {
-            throw WrongState(existing, "is in another batch, and has not ended. Use another unique key");
+            throw WrongState(existing, "is in another batch and has not finished. Use a different unique key");
         }
 
         BatchRecord batch = FindOpenBatch(command)!;
@@ -371,7 +377,7 @@ internal sealed partial class ClaimCommandBatch
             return null;
         }
 
-        ClaimErrors.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be in the batch for which it waits");
+        ClaimErrors.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be part of the batch that it waits for");
         if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0, IsCanceled: false })
         {
             return claims.FindBatch(sent.Batch);
@@ -381,7 +387,7 @@ internal sealed partial class ClaimCommandBatch
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
             $"the batch '{ForeignText.Clean(id)}' has completed, was canceled, or never existed. "
-                + "Add jobs before you close it, or from its jobs"
+                + "Add jobs before closing the batch, or from one of its jobs"
         );
     }
 

@@ -26,7 +26,7 @@ internal sealed partial class ClaimCommandBatch
     {
         ClaimErrors.Require(
             command is { ActionCase: Action.Pause or Action.Resume, Work: "" },
-            "a command for a queue must pause or resume it, and cannot also name a job kind"
+            "a queue command must be a pause or resume, and cannot also specify a job kind"
         );
         ClaimErrors.Require(ClaimIds.IsValidName(WorkKind.Job, command.Queue), "the queue name is not valid");
         string queue = command.Queue.ToLowerInvariant();
@@ -88,7 +88,7 @@ internal sealed partial class ClaimCommandBatch
             return AddJob(command.WithWork(existing.Work), existing).WithWork(existing.Work);
         }
 
-        ClaimErrors.Require(command.Enqueue.After != ClaimIds.Of(existing), "a job cannot follow itself");
+        ClaimErrors.Require(command.Enqueue.After != ClaimIds.Of(existing), "a job cannot be its own continuation");
 
         // A replacement for a completed job gets the caller's name, so that the former name drains even if the key is reused forever.
         ClaimResult result = AddJob(command, existing);

@@ -24,8 +24,8 @@ internal sealed partial class ClaimCommandBatch
         JobRun? run = failure?.Run ?? report.Succeeded?.Run ?? report.Released?.Run;
         ValidateDelay(failure?.DelayMs ?? report.Released?.DelayMs ?? 0);
         ClaimErrors.Require(data is not { Length: > ClaimLimits.MaxResultBytes }, "the data is too large");
-        ClaimErrors.Require(report.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the text of the progress is too long");
-        ClaimErrors.Require(failure is not { ErrorType.Length: > ClaimLimits.MaxKeyLength }, "the type of the error is too long");
+        ClaimErrors.Require(report.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the progress text is too long");
+        ClaimErrors.Require(failure is not { ErrorType.Length: > ClaimLimits.MaxKeyLength }, "the error type name is too long");
         ClaimErrors.Require(
             run is not { Error.Length: > ClaimLimits.MaxMessagesLength }
                 && failure
@@ -46,7 +46,7 @@ internal sealed partial class ClaimCommandBatch
 
         if (report.ActionCase is Action.Starting or Action.Survived or Action.ClearCrashes)
         {
-            UpdateSuspect(RequireHeld(stored, report, "it must not run there"), report.ActionCase);
+            UpdateSuspect(RequireHeld(stored, report, "it must not run here"), report.ActionCase);
             return;
         }
 

@@ -73,13 +73,13 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
     private static ClaimRules ValidateTarget(ClaimCommand command)
     {
-        ClaimErrors.Require(ClaimIds.IsValidWork(command.Work), "the name of the work is not valid");
-        ClaimErrors.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long, or has a control character");
+        ClaimErrors.Require(ClaimIds.IsValidWork(command.Work), "the work name is not valid");
+        ClaimErrors.Require(command.Key.Length == 0 || ClaimIds.IsValidKey(command.Key), "the key is too long or has control characters");
         return ClaimRules.Of(command.Work);
     }
 
     private static void ValidateDelay(long milliseconds) =>
-        ClaimErrors.Require(IsValidDelay(milliseconds), "a time is negative, or longer than a year");
+        ClaimErrors.Require(IsValidDelay(milliseconds), "a duration is negative or longer than a year");
 
     private static bool IsValidDelay(long milliseconds) => milliseconds >= 0 && milliseconds <= ClaimLimits.MaxDelay.TotalMilliseconds;
 
@@ -100,7 +100,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         Action action = command.ActionCase;
         ClaimErrors.Require(
             action != Action.None,
-            "the command has no action, or was created by an incompatible version. Create it again with the version that the managers run"
+            "the command has no action, or was created by an incompatible version. Recreate it with the version that the managers run"
         );
         if (caller.Role == CallerRole.RestrictedClient)
         {
@@ -122,8 +122,11 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         ClaimRules rules = ValidateTarget(command);
         if (!rules.Has(action))
         {
-            string advice = ClaimRules.Queue.Has(action) ? "Select a job kind" : "Select another kind of work";
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{ClaimIds.Describe(command.Work)} has no action {action}. {advice}");
+            string advice = ClaimRules.Queue.Has(action) ? "Select a job kind" : "Select a different kind of work";
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"{ClaimIds.Describe(command.Work)} does not support the {action} action. {advice}"
+            );
         }
 
         Claim? stored = claims.Find(ClaimIds.Of(command));
@@ -218,8 +221,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "this client may only enqueue jobs, and read their states. It cannot change a waiting job or a batch, "
-                    + "or wait for a result. Use another client file"
+                "this client may only enqueue jobs and read their state. It cannot change a waiting job or a batch, "
+                    + "or wait for a result. Use a client file with more permissions"
             );
         }
     }
@@ -245,7 +248,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         FindWork(id)
         ?? throw new SwarmException(
             SwarmErrorCode.NotFound,
-            $"no host has {ClaimIds.Describe(id)}. Check its name, and start a host with its code"
+            $"no host has registered {ClaimIds.Describe(id)}. Check the name, and start a host that registers it"
         )
         {
             Reason = ClaimReasons.WorkNotFound,
@@ -258,7 +261,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"{ClaimIds.Describe(id)} has fixed keys, so you cannot add or remove one"
+                $"{ClaimIds.Describe(id)} has fixed keys, so keys cannot be added or removed"
             );
         }
 
@@ -304,9 +307,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     private Claim CreateLock(ClaimCommand command)
     {
         LockRecord sent = command.AcquireLock;
-        ClaimErrors.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or has a control character");
+        ClaimErrors.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or contains a control character");
         int slash = command.Key.LastIndexOf('/');
-        ClaimErrors.Require(slash > 0, "the key of a lock begins with its lease");
+        ClaimErrors.Require(slash > 0, "a lock key must start with its lease ID");
         if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
@@ -338,7 +341,8 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             ? null
             : new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"{ClaimIds.Describe(work.Work)} is full: it has {count} holders and waiters. Dispose each lock, and wait for fewer at a time"
+                $"{ClaimIds.Describe(work.Work)} is full: it has {count} holders and waiters. "
+                    + "Dispose every lock, and wait for fewer at once"
             );
     }
 
@@ -379,7 +383,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
         {
             // The requester would not be notified and would wait forever.
-            throw WrongState(stored, "belongs to another host. An operator can revoke a lock that is held");
+            throw WrongState(stored, "belongs to another host. An operator can revoke a held lock");
         }
 
         if (stored is not null)
@@ -394,7 +398,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             throw WrongState(
                 stored,
-                stored.Stop == Stop.Cancel ? "was cancelled, but still runs. Delete it after its end" : "is running. Cancel it first"
+                stored.Stop == Stop.Cancel ? "was canceled but is still running. Delete it once it stops" : "is running. Cancel it first"
             );
         }
 
@@ -408,12 +412,12 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     {
         if (stored.State == State.Succeeded)
         {
-            throw WrongState(stored, "has succeeded. To run it again, delete it and enqueue it");
+            throw WrongState(stored, "has already succeeded. To rerun it, delete it and enqueue it again");
         }
 
         if (stored.Stop == Stop.Cancel)
         {
-            throw WrongState(stored, "was cancelled, but still runs. Retry it after its end");
+            throw WrongState(stored, "was canceled but is still running. Retry it once it stops");
         }
 
         if (stored.Job is { } job)
@@ -459,14 +463,14 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
         if (stored.FencingToken != fencingToken)
         {
-            throw WrongState(stored, "has just got another holder. Check whether you still need to revoke it");
+            throw WrongState(stored, "has just changed holders. Check whether you still need to revoke it");
         }
 
         stored.FailedNodeId = stored.NodeId;
         stored.NodeId = "";
         if (rules.IsJob && stored.Stop != Stop.Cancel)
         {
-            claims.Fail(stored, "an operator has taken the job from its host");
+            claims.Fail(stored, "an operator revoked the job from its host");
         }
         else
         {
@@ -481,7 +485,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"a host has {ClaimIds.Describe(work.Work)}. Remove it from the code, and wait until its lease has ended"
+                $"a host still registers {ClaimIds.Describe(work.Work)}. Remove it from the code, and wait for that host's lease to expire"
             );
         }
 
@@ -495,7 +499,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "a worker cannot take work from other hosts. Use a manager or a client file"
+                "a worker cannot revoke work from other hosts. Use a manager or a client file"
             );
         }
     }

@@ -21,7 +21,7 @@ internal static class ClaimExplanation
 
         if (claim is { Failures: > 0, Error: "", State: State.Waiting or State.Failed })
         {
-            claim.Error = "the queue was full, so only the log of the host has the error";
+            claim.Error = "the queue was full, so the error was recorded only in the host's log";
         }
 
         return claim;

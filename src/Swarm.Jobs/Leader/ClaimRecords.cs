@@ -112,7 +112,7 @@ internal static class ClaimRecords
     public static Resource Write(IStoreTransaction tx, Claim claim) =>
         HasMatchingRecord(claim) && claim.Explanation is null
             ? Write(tx, ClaimKind, ClaimIds.Of(claim), claim)
-            : throw new ArgumentException("A stored claim needs the record for its kind of work, and no explanation.", nameof(claim));
+            : throw new ArgumentException("A stored claim must have the record for its kind of work, and no explanation.", nameof(claim));
 
     public static void Write(IStoreTransaction tx, WorkStatus work) => Write(tx, WorkKind, GetWorkId(work.Work), work);
 

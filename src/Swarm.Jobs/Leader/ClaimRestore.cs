@@ -93,7 +93,7 @@ internal static class ClaimRestore
             stored.IsDeclared || (stored.Rule.Equals(restored.Rule) && stored.Work == restored.Work && stored.Job.Equals(restored.Job));
         return new RestoreMerge(
             merged.Equals(stored) ? null : tx => ClaimRecords.Write(tx, merged),
-            isSame ? null : $"the schedule '{stored.Id}' has another rule or another job"
+            isSame ? null : $"the schedule '{stored.Id}' has a different cron expression, options or job"
         );
     }
 
@@ -101,7 +101,7 @@ internal static class ClaimRestore
     {
         if (stored.Job?.Arguments != restored.Job?.Arguments || stored.Job?.Result != restored.Job?.Result)
         {
-            return new RestoreMerge(difference: $"{ClaimIds.Describe(stored)} has another argument, or a result");
+            return new RestoreMerge(difference: $"{ClaimIds.Describe(stored)} has different arguments or a different result");
         }
 
         if (stored.Keyed is not { } key || restored.Keyed is not { } restoredKey || key.Checkpoint == restoredKey.Checkpoint)
@@ -111,7 +111,7 @@ internal static class ClaimRestore
 
         if (!key.Checkpoint.IsEmpty)
         {
-            return new RestoreMerge(difference: $"{ClaimIds.Describe(stored)} has saved another checkpoint");
+            return new RestoreMerge(difference: $"{ClaimIds.Describe(stored)} has saved a different checkpoint");
         }
 
         Claim merged = stored.WithKeyed(key.WithCheckpoint(restoredKey.Checkpoint));

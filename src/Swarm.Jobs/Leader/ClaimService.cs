@@ -174,7 +174,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
 
     public override async Task<ListSchedulesResponse> ListSchedules(ListSchedulesRequest request, ServerCallContext context)
     {
-        ClaimErrors.Require(request.Limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
+        ClaimErrors.Require(request.Limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be between 1 and {ClaimLimits.MaxBatch}");
         using CallSlot slot = Enter($"list {FeatureCaller.From(context).NodeId}");
         StoreView state = await _read(context.CancellationToken);
         string after = ClaimRecords.GetScheduleId(request.After);
@@ -216,7 +216,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     [LoggerMessage(
         EventId = 250,
         Level = LogLevel.Error,
-        Message = "{Job} has failed, and does not run again unless you retry it: {Reason}"
+        Message = "{Job} failed and will not run again unless you retry it: {Reason}"
     )]
     private static partial void JobFailed(ILogger logger, string job, string reason);
 
@@ -324,7 +324,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
-                    $"this caller has {calls} calls in progress. Wait for their end"
+                    $"this caller has {calls} calls in progress. Wait for them to complete"
                 );
             }
 

@@ -80,8 +80,8 @@ internal sealed partial class ClaimTransaction
         {
             Fail(
                 claim,
-                $"{ClaimLimits.MaxDeaths} processes have died while they held this job, and at least {crashes.Deaths} had started it. "
-                    + "Check whether its handler exits the process, or runs out of memory or stack"
+                $"{ClaimLimits.MaxDeaths} processes died while holding this job, and at least {crashes.Deaths} had started it. "
+                    + "Check whether its handler exits the process, runs out of memory or overflows the stack"
             );
         }
     }

@@ -56,7 +56,7 @@ internal static class HostSessions
     /// <exception cref="SwarmException">The call is malformed, or its session has expired.</exception>
     public static ClaimResults Execute(ClaimTransaction claims, ClaimCommandBatch batch, ClaimCommands call, string nodeId)
     {
-        ClaimErrors.Require(call.Sequence.CommandNumbers.Count == call.Commands.Count, "each command needs exactly one number");
+        ClaimErrors.Require(call.Sequence.CommandNumbers.Count == call.Commands.Count, "each command must have one sequence number");
         if (ClaimRecords.FindSession(claims.Store, call.Sequence.SessionId) is not { } session || session.NodeId != nodeId)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "this host's session has expired")

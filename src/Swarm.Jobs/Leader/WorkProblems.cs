@@ -47,8 +47,8 @@ internal static class WorkProblems
                 string waiter = rules.IsJob ? "a job" : "it";
                 string problem =
                     work.StuckReason == WaitReason.Group
-                        ? "has a job that has failed again and again for minutes, and holds up the other jobs of its group"
-                        : $"cannot continue: {waiter} has waited for minutes for {WaitReasons.Describe(work.StuckReason)}";
+                        ? "has a job that has been failing for several minutes and is blocking the rest of its group"
+                        : $"is stuck: {waiter} has been waiting several minutes for {WaitReasons.Describe(work.StuckReason)}";
                 yield return Create(work, WorkProblem.Types.Kind.Stuck, $"{problem}. See 'swarmctl work ps {work.Work}'");
             }
         }
@@ -87,7 +87,7 @@ internal static class WorkProblems
         }
 
         return space is { IsLimitedByMemory: true, Memory: { } memory }
-            ? $"{text}. {advice}. More memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
+            ? $"{text}. {advice}. Adding memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
             : $"{text}. {advice}";
     }
 
@@ -101,12 +101,12 @@ internal static class WorkProblems
         string advice = $"Deploy a fix, or run 'swarmctl work retry {work.Work}";
         if (rules.IsSingleton)
         {
-            return $"is quarantined, because it keeps crashing its host. {advice}'";
+            return $"is quarantined because it keeps crashing its host. {advice}'";
         }
 
         string keys = string.Join(", ", work.QuarantinedKeys.Select(static key => $"'{key}'"));
         string more = work.Failed > work.QuarantinedKeys.Count ? $" and {work.Failed - work.QuarantinedKeys.Count} more" : "";
-        return $"has quarantined keys, which keep crashing their hosts: {keys}{more}. {advice} {work.QuarantinedKeys[0]}'";
+        return $"has quarantined keys that keep crashing their hosts: {keys}{more}. {advice} {work.QuarantinedKeys[0]}'";
     }
 
     private static string GetAdvice(WorkStatus work, ClaimRules rules, bool isByCount)
@@ -123,7 +123,7 @@ internal static class WorkProblems
 
         return work.Failed > work.Waiting
             ? $"Retry the failed jobs, or delete them with 'swarmctl work delete {work.Work} --failed'"
-            : "Enqueue more slowly, or run more jobs at the same time";
+            : "Enqueue more slowly, or run more jobs concurrently";
     }
 
     private static WorkProblem Create(WorkStatus work, WorkProblem.Types.Kind kind, string message) =>

@@ -58,7 +58,8 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
     }
 
     private static string DescribeAbandoned(string name) =>
-        $"nobody has disposed the lock '{name}', so it stays held. Use 'await using'. To free it now, run: swarmctl work revoke locks '{name}'";
+        $"the lock '{name}' was never disposed, so it is still held. "
+            + $"Use 'await using'. To release it now, run: swarmctl work revoke locks '{name}'";
 
     private WeakReference<HeldLock>? TryGrant(ClaimRun run, TaskCompletionSource disposed)
     {

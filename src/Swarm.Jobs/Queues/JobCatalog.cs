@@ -8,7 +8,7 @@ namespace Swarm.Jobs;
 /// <summary>An application's registered job kinds and middleware. Thread-safe.</summary>
 internal sealed class JobCatalog
 {
-    public const string NeedsReflection = "JSON needs reflection here. Use the overload with a JsonTypeInfo.";
+    public const string NeedsReflection = "JSON serialization requires reflection. Use the overload that takes a JsonTypeInfo.";
 
     private readonly Dictionary<Type, JobWork> _byType;
     private readonly Dictionary<string, JobWork> _byId;
@@ -43,8 +43,8 @@ internal sealed class JobCatalog
         string advice = typeof(TJob) switch
         {
             var type when type.IsAssignableTo(typeof(Delegate)) =>
-                "A job is data, and not code: put its arguments into a record, and add a handler",
-            var type when type == typeof(object) => "The type of the variable selects the job kind, so cast the job to its own type",
+                "A job is data, not a delegate: put its arguments in a record and add a handler",
+            var type when type == typeof(object) => "The job kind is selected by the static type, so cast the job to its actual type",
             _ => "Call AddJob or AddJobSender with this type",
         };
         throw new InvalidOperationException($"No job kind is registered for {typeof(TJob).Name}. {advice}.");

@@ -129,7 +129,7 @@ public sealed class JobPipeline
             {
                 throw new InvalidOperationException(
                     "The batch could complete while this job waits in the outbox. "
-                        + "Put one job into the outbox, and let its handler enqueue the batch."
+                        + "Add a single job to the outbox, and enqueue the batch from its handler."
                 );
             }
 

@@ -261,7 +261,7 @@ public static class SwarmBuilderJobExtensions
         services.TryAddScoped(static s =>
             s.GetRequiredService<CurrentJob>().Attempt
             ?? throw new InvalidOperationException(
-                "JobAttempt is only available in a job. A service that also runs elsewhere requests CurrentJob."
+                "JobAttempt is only available in a job. In a service that is also used outside jobs, inject CurrentJob instead."
             )
         );
         services.TryAddSingleton(static s => new JobCatalog(s));

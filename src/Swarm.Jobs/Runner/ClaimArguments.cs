@@ -17,7 +17,10 @@ internal static class ClaimArguments
         ArgumentNullException.ThrowIfNull(text, name);
         return ClaimIds.IsValidKey(text)
             ? text
-            : throw new ArgumentException($"Use a text of 1 to {ClaimLimits.MaxKeyLength} characters, without control characters.", name);
+            : throw new ArgumentException(
+                $"The value must be 1 to {ClaimLimits.MaxKeyLength} characters long, with no control characters.",
+                name
+            );
     }
 
     /// <summary>Encodes a checkpoint or result as UTF-8, enforcing the size limit.</summary>
@@ -28,7 +31,7 @@ internal static class ClaimArguments
         if (data.Length > ClaimLimits.MaxResultBytes)
         {
             throw new ArgumentException(
-                $"The text has {data.Length} bytes, but the limit is {ClaimLimits.MaxResultBytes}. Store larger data in your database.",
+                $"The value is {data.Length} bytes, but the limit is {ClaimLimits.MaxResultBytes}. Store larger data in your database.",
                 name
             );
         }
@@ -54,7 +57,7 @@ internal static class ClaimArguments
             throw new OptionsValidationException(
                 work,
                 type,
-                [$"{type.Name}.{name} of '{work}' is {value}. Set a value from {min} to {max}."]
+                [$"{type.Name}.{name} of '{work}' is {value}. It must be between {min} and {max}."]
             );
         }
     }

@@ -22,44 +22,52 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 40,
         Level = LogLevel.Information,
-        Message = "starts the leader-only work {Work} with the fencing token {FencingToken}"
+        Message = "starting the leader-only work {Work} with fencing token {FencingToken}"
     )]
     public static partial void WorkStarts(ILogger logger, string work, long fencingToken);
 
-    [LoggerMessage(EventId = 41, Level = LogLevel.Information, Message = "stops the leader-only work {Work}, because the host is stopping")]
+    [LoggerMessage(
+        EventId = 41,
+        Level = LogLevel.Information,
+        Message = "stopping the leader-only work {Work} because the host is shutting down"
+    )]
     public static partial void WorkStops(ILogger logger, string work);
 
     [LoggerMessage(
         EventId = 42,
         Level = LogLevel.Warning,
-        Message = "stops its keys, jobs, locks and leader-only work, because no manager renewed its lease ({Reason}). "
-            + "Other hosts can start this work"
+        Message = "stopping this host's keys, jobs, locks and leader-only work because no manager renewed its lease ({Reason}). "
+            + "Other hosts can take over this work"
     )]
     public static partial void LeaseLost(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 43,
         Level = LogLevel.Critical,
-        Message = "{Work} has not ended within {Seconds} s after the cancellation of its token, so another host can now run it at the same time. {Cause}"
+        Message = "{Work} did not stop within {Seconds} s of being canceled, so another host may now run it concurrently. {Cause}"
     )]
     public static partial void WorkOverdue(ILogger logger, string work, double seconds, string cause);
 
     [LoggerMessage(
         EventId = 44,
         Level = LogLevel.Error,
-        Message = "{Work} failed. Unless it was removed, it starts again in {Delay}, on this host or on another one"
+        Message = "{Work} failed. Unless it was removed, it will restart in {Delay} on this or another host"
     )]
     public static partial void WorkFailed(ILogger logger, string work, string delay, Exception error);
 
     [LoggerMessage(
         EventId = 45,
         Level = LogLevel.Error,
-        Message = "keys, jobs, locks and leader-only work cannot run, because the leader of the cluster does not support leases "
-            + "of this version. Upgrade all managers, and call AddJobs on any that use AddSwarmNodeCore. SwarmKit managers do not support them"
+        Message = "keys, jobs, locks and leader-only work cannot run, because the cluster leader does not support this version's "
+            + "leases. Upgrade all managers, and call AddJobs on any that use AddSwarmNodeCore. SwarmKit managers do not support them"
     )]
     public static partial void LeasesUnsupported(ILogger logger);
 
-    [LoggerMessage(EventId = 46, Level = LogLevel.Warning, Message = "the host stops, but this work ignores its stop request: {Work}")]
+    [LoggerMessage(
+        EventId = 46,
+        Level = LogLevel.Warning,
+        Message = "the host is shutting down, but this work is ignoring cancellation: {Work}"
+    )]
     public static partial void WorkLeft(ILogger logger, string work);
 
     [LoggerMessage(
@@ -69,13 +77,13 @@ internal static partial class ClaimLog
     )]
     public static partial void ResultsNotReported(ILogger logger, int count, string reason);
 
-    [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some work of this host cannot run: {Reason}")]
+    [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some of this host's work cannot run: {Reason}")]
     public static partial void LeaseRejected(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 48,
         Level = LogLevel.Warning,
-        Message = "{Work} has not ended after its stop request, so no other host can start it. {Cause}. To continue now, restart this host"
+        Message = "{Work} is still running after being canceled, so no other host can start it. {Cause}. To unblock it, restart this host"
     )]
     public static partial void WorkHangs(ILogger logger, string work, string cause);
 
@@ -85,24 +93,25 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 49,
         Level = LogLevel.Information,
-        Message = "stops the leader-only work {Work}, because it moves to another host"
+        Message = "stopping the leader-only work {Work} because it is moving to another host"
     )]
     public static partial void WorkMoves(ILogger logger, string work);
 
     [LoggerMessage(
         EventId = 72,
         Level = LogLevel.Warning,
-        Message = "{Work} is still in StartAsync after {Seconds} s. Other keys now start before it. Give its connections a timeout"
+        Message = "{Work} is still in StartAsync after {Seconds} s. "
+            + "Other keys will start without waiting for it. Add a timeout to its connections"
     )]
     public static partial void StartHangs(ILogger logger, string work, double seconds);
 
-    [LoggerMessage(EventId = 70, Level = LogLevel.Warning, Message = "attempt {Attempt} of {Job} failed. The next one starts in {Delay}")]
+    [LoggerMessage(EventId = 70, Level = LogLevel.Warning, Message = "attempt {Attempt} of {Job} failed. Retrying in {Delay}")]
     public static partial void AttemptFailed(ILogger logger, uint attempt, string job, string delay, Exception error);
 
     [LoggerMessage(
         EventId = 71,
         Level = LogLevel.Error,
-        Message = "{Job} failed in its last attempt ({Attempt}). It does not run again unless you retry it"
+        Message = "{Job} failed on its last attempt ({Attempt}) and will not run again unless you retry it"
     )]
     public static partial void JobFailed(ILogger logger, string job, uint attempt, Exception error);
 
@@ -112,37 +121,37 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 78,
         Level = LogLevel.Information,
-        Message = "{Count} long jobs continue. They stop in {Seconds} s, unless this host has a lease again"
+        Message = "{Count} long-running jobs are still running. They will be stopped in {Seconds} s unless this host regains a lease"
     )]
     public static partial void LongJobsContinue(ILogger logger, int count, double seconds);
 
     [LoggerMessage(
         EventId = 79,
         Level = LogLevel.Warning,
-        Message = "{Job} has ended with an exception {Circumstance}. This is no failed attempt, and it runs again"
+        Message = "{Job} threw an exception {Circumstance}. This does not count as a failed attempt, and the job will run again"
     )]
     public static partial void AttemptInterrupted(ILogger logger, string job, string circumstance, Exception error);
 
     [LoggerMessage(
         EventId = 83,
         Level = LogLevel.Warning,
-        Message = "this host cannot read {Job}. Another host gets it. If none can read it, this is a failed attempt"
+        Message = "this host cannot read {Job}, so it will be passed to another host. If no host can read it, the attempt fails"
     )]
     public static partial void JobUnreadable(ILogger logger, string job, Exception error);
 
     [LoggerMessage(
         EventId = 84,
         Level = LogLevel.Warning,
-        Message = "at a stop, the jobs of {Kind} get only {Time}, although its ShutdownGrace is longer. Raise HostOptions.ShutdownTimeout"
+        Message = "on shutdown, jobs of {Kind} get only {Time}, less than their ShutdownGrace. Increase HostOptions.ShutdownTimeout"
     )]
     public static partial void GraceShortened(ILogger logger, string kind, string time);
 
     [LoggerMessage(EventId = 259, Level = LogLevel.Warning, Message = "the outbox job '{Job}' will not run: {Reason}")]
     public static partial void OutboxJobWillNotRun(ILogger logger, string job, string reason);
 
-    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot note the stop in the state directory: {Reason}")]
+    [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot record the shutdown in the state directory: {Reason}")]
     public static partial void StopNotSaved(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} has thrown an exception. This changes no result")]
+    [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} threw an exception, which was ignored")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception error);
 }

@@ -22,7 +22,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private const int MaxWaiting = 100_000;
     private const int MinBusyBatch = 4;
     private const string UnknownOutcome =
-        "The change may or may not have been stored. Retrying is safe with the same id or key; without an id, a new call adds a new job";
+        "The change may or may not have been stored. Retrying is safe with the same ID or key; without an ID, a new call adds a new job";
 
     private static readonly TimeSpan MaxLinger = TimeSpan.FromMilliseconds(2);
 
@@ -54,7 +54,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         );
 
     public static SwarmException Stopped() =>
-        new(SwarmErrorCode.Unavailable, "the host has stopped. Repeat the call on another host") { Reason = ClaimReasons.HostStopped };
+        new(SwarmErrorCode.Unavailable, "the host has stopped. Retry the call on another host") { Reason = ClaimReasons.HostStopped };
 
     public static SwarmException ToError(ClaimResult result) =>
         new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
@@ -65,7 +65,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     {
         if (_waiting.Count >= MaxWaiting)
         {
-            string message = $"{MaxWaiting} calls of this host wait for the leader. Await earlier calls before you start more";
+            string message = $"{MaxWaiting} calls from this host are waiting for the leader. Await earlier calls before starting more";
             response.TrySetException(new SwarmException(SwarmErrorCode.ResourceExhausted, message));
             return;
         }

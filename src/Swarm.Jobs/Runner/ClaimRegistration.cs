@@ -20,7 +20,7 @@ internal static class ClaimRegistration
         if (!ClaimIds.IsValidName(kind, name))
         {
             throw new ArgumentException(
-                $"'{name}' cannot be the name of work. Set a name of {ClaimIds.DescribeValidNames(kind)}.",
+                $"'{name}' is not a valid work name. Use {ClaimIds.DescribeValidNames(kind)}.",
                 nameof(name)
             );
         }
@@ -30,7 +30,7 @@ internal static class ClaimRegistration
         if (earlier.Find(added.ConflictsWith) is { } conflict)
         {
             throw new ArgumentException(
-                $"The application already has {ClaimIds.Describe(conflict.Id)}. Use another name and another type.",
+                $"The application already has {ClaimIds.Describe(conflict.Id)}. Use a different name and type.",
                 nameof(name)
             );
         }
@@ -84,7 +84,8 @@ internal static class ClaimRegistration
         if (services.Any(static s => s.ServiceType == typeof(IHostedService) && !s.IsKeyedService && s.ImplementationType == typeof(T)))
         {
             throw new InvalidOperationException(
-                $"{typeof(T).Name} was added with {method} and with AddHostedService, so it would also run on each host. Remove AddHostedService."
+                $"{typeof(T).Name} was added with both {method} and AddHostedService, so it would also run on every host. "
+                    + "Remove AddHostedService."
             );
         }
     }

@@ -48,7 +48,7 @@ internal sealed partial class ClaimRunner
             await (start.IsFaulted ? start : Task.CompletedTask);
             if (!_hasHadLease && IsStopping && !HostStarted.IsCancellationRequested)
             {
-                throw new OperationCanceledException("The application was stopped while it waited for its cluster.");
+                throw new OperationCanceledException("The application was stopped while waiting for its cluster.");
             }
         });
     }

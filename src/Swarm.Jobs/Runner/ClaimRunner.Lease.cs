@@ -291,7 +291,7 @@ internal sealed partial class ClaimRunner
 
         _isUnsupported = false;
         _unsupportedCount = 0;
-        _problem = response.IsValid ? "no manager has responded in time" : "the leader has ended the lease";
+        _problem = response.IsValid ? "no manager responded in time" : "the leader terminated the lease";
         _problemReason = null;
         CheckProgress(response, route);
         CheckLease();
@@ -341,7 +341,7 @@ internal sealed partial class ClaimRunner
         {
             _problem =
                 $"this host gave up its lease because {_stalls.Problem} through {route.Connection}, although renewals got through. "
-                + "It takes work again after a backoff. Check the bandwidth, proxies and MTU between this host and the leader";
+                + "It will accept work again after a backoff. Check the bandwidth, proxies and MTU between this host and the leader";
         }
     }
 
@@ -364,7 +364,7 @@ internal sealed partial class ClaimRunner
         if (_runs.Overdue.ToList() is { Count: > 0 } overdue)
         {
             return $"{Describe(overdue)} "
-                + (Host is { Load.Cause: not Overload.None } ? "has not ended after its stop request" : "ignores its stop request");
+                + (Host is { Load.Cause: not Overload.None } ? "is still running after being canceled" : "is ignoring cancellation");
         }
 
         if (_runs.SlowStarts.Count > 0)
@@ -374,7 +374,7 @@ internal sealed partial class ClaimRunner
 
         if (!_lease.IsHeld)
         {
-            return $"this host has no lease, so it starts no keys, jobs or leader-only work: {DescribeProblem()}";
+            return $"this host has no lease, so it cannot start keys, jobs or leader-only work: {DescribeProblem()}";
         }
 
         List<(string Key, string Text)> problems =
@@ -391,7 +391,7 @@ internal sealed partial class ClaimRunner
         )
         {
             const string Text =
-                "the application has not started after a minute, so this host runs no jobs, keys or leader-only work yet. "
+                "the application has not started after a minute, so this host is not running jobs, keys or leader-only work yet. "
                 + "A hosted service is still in StartAsync, or the program has not called Run";
             problems.Add(("start", Text));
         }
@@ -399,8 +399,8 @@ internal sealed partial class ClaimRunner
         if (WaitsForRestore)
         {
             const string Text =
-                "this host runs no jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
-                + "or start the host without the option WaitsForRestore";
+                "this host will not run jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
+                + "or start the host without the WaitsForRestore option";
             problems.Add(("restore", Text));
         }
 

@@ -13,7 +13,7 @@ namespace Swarm.Jobs;
 /// <see cref="ClaimRunsMachine"/>. Also sequences shutdown. Started and stopped by <see cref="ClaimHostFeature"/>. Members must be used on
 /// <see cref="Mailbox"/> unless marked thread-safe.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "Work can use the tokens after the end of the host. Their sources have no timers.")]
+[SuppressMessage("Design", "CA1001", Justification = "Work can use the tokens after the host has stopped. Their sources have no timers.")]
 internal sealed partial class ClaimRunner
 {
     // With nothing left to report, a stopping host does not wait long for a cluster that is down. Its lease expires by itself.
@@ -245,7 +245,7 @@ internal sealed partial class ClaimRunner
         }
         catch (AggregateException e)
         {
-            ClaimLog.CallbackFailed(Logger, $"a callback of the token of {ClaimIds.Describe(run.Claim)}", e.Flatten());
+            ClaimLog.CallbackFailed(Logger, $"a cancellation callback for {ClaimIds.Describe(run.Claim)}", e.Flatten());
         }
     }
 
@@ -490,13 +490,13 @@ internal sealed partial class ClaimRunner
     {
         if (overdue.Exists(static run => !run.Cancellation.IsCancellationRequested))
         {
-            return "Some tokens are not cancelled yet, because the callbacks of other tokens block. Make these callbacks short";
+            return "Some tokens are not canceled yet because callbacks on other tokens are blocking. Keep cancellation callbacks short";
         }
 
         // Work that is waiting for a thread can't finish even if it honors its token.
         return Host?.Load is { Cause: not (Overload.None or Overload.Disk) } load
             ? $"The host is overloaded: {load.Problem}"
-            : "It ignores its stop request. Pass the cancellation token to all calls, and dispose each lock";
+            : "It is ignoring cancellation. Pass the cancellation token to all calls, and dispose every lock";
     }
 
     private async Task RunAsync(ClaimRun run)
@@ -514,7 +514,7 @@ internal sealed partial class ClaimRunner
         catch (Exception e)
         {
             // Exception members and loggers are application code and can throw. Don't let one job take down each host in turn.
-            var error = new InvalidOperationException($"{e.GetType().Name} was thrown while its error was read or logged");
+            var error = new InvalidOperationException($"{e.GetType().Name} was thrown while reading or logging the original exception");
             report = run.CreateFailure(error, run.Claim.Failures + 1, SwarmDefaults.RestartDelay);
             report.Failed.IsFinal = true;
         }

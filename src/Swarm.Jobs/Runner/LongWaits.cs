@@ -42,7 +42,7 @@ internal sealed class LongWaits
         {
             yield return (
                 "early",
-                $"the application waits for {ClaimIds.Describe(early)} before it has started, but jobs run only after the start. "
+                $"the application is waiting for {ClaimIds.Describe(early)} during startup, but jobs run only after startup completes. "
                     + "Use EnqueueAsync in StartAsync, or wait in a BackgroundService"
             );
         }
@@ -64,18 +64,21 @@ internal sealed class LongWaits
         {
             string cause =
                 wanted.Work == ClaimIds.Locks
-                    ? "which it holds itself, or whose holder waits for one of its locks. Locks are not reentrant"
-                    : "which cannot end before it does";
-            yield return ($"self {caller.Claim.Work}", $"{ClaimIds.Describe(caller.Claim)} waits for {ClaimIds.Describe(wanted)}, {cause}");
+                    ? "which it holds itself, or whose holder is waiting for one of its locks. Locks are not reentrant"
+                    : "which cannot finish until it does";
+            yield return (
+                $"self {caller.Claim.Work}",
+                $"{ClaimIds.Describe(caller.Claim)} is waiting for {ClaimIds.Describe(wanted)}, {cause}"
+            );
         }
 
         foreach (WorkOffer offer in FindBlockedQueues(waits.FindAll(static wait => wait.Wanted.Work != ClaimIds.Locks), queues))
         {
             yield return (
                 $"places {offer.GetQueueName()}",
-                $"all {offer.Concurrency} handlers of the queue '{offer.GetQueueName()}' on this host wait for jobs that need their "
-                    + "places. If the other hosts do the same, none can continue. Do not wait in a handler, or give the awaited jobs "
-                    + "a queue of their own"
+                $"all {offer.Concurrency} handlers of the queue '{offer.GetQueueName()}' on this host are waiting for jobs that need "
+                    + "the same capacity. If the other hosts do the same, the queue will deadlock. Do not wait in a handler, "
+                    + "or move the awaited jobs to a separate queue"
             );
         }
     }

@@ -8,7 +8,7 @@ namespace SwarmApp._1.Tests;
 public sealed class GreeterTests
 {
     [Fact]
-    public async Task Greeter_ANodeIsLost_AllCopiesRunOnOtherNodes()
+    public async Task Greeter_NodeLost_AllReplicasRunOnOtherNodes()
     {
         var cancellationToken = TestContext.Current.CancellationToken;
         await using var cluster = await TestCluster.StartAsync(
@@ -27,8 +27,8 @@ public sealed class GreeterTests
         await cluster.ConvergeAsync(cancellationToken: cancellationToken);
 
         var tasks = await cluster.Client.Tasks.ListAsync(cancellationToken: cancellationToken);
-        var copies = tasks.Where(task => task.DesiredState == Swarm.Api.TaskState.Running).ToList();
-        Assert.Equal(3, copies.Count);
-        Assert.DoesNotContain(copies, task => task.NodeId == lost.Id);
+        var replicas = tasks.Where(task => task.DesiredState == Swarm.Api.TaskState.Running).ToList();
+        Assert.Equal(3, replicas.Count);
+        Assert.DoesNotContain(replicas, task => task.NodeId == lost.Id);
     }
 }

@@ -10,7 +10,7 @@ public sealed class Greeter(InProcessTaskContext task, ILogger<Greeter> logger) 
         using var timer = new PeriodicTimer(TimeSpan.FromSeconds(10), task.Time);
         do
         {
-            logger.LogInformation("Hello from copy {Slot}", task.Slot);
+            logger.LogInformation("Hello from replica {Slot}", task.Slot);
         } while (await timer.WaitForNextTickAsync(stoppingToken));
     }
 }

@@ -191,11 +191,11 @@ public sealed class BackupTests : IDisposable
 
         Assert.Contains("format version 2", (await CheckDamagedAsync(newer)).Message, StringComparison.Ordinal);
         Assert.Contains(
-            "is not a backup",
+            "is not a cluster backup",
             (await CheckDamagedAsync("#!/bin/sh\n# something else entirely"u8.ToArray())).Message,
             StringComparison.Ordinal
         );
-        Assert.Contains("is not a backup", (await CheckDamagedAsync([])).Message, StringComparison.Ordinal);
+        Assert.Contains("is not a cluster backup", (await CheckDamagedAsync([])).Message, StringComparison.Ordinal);
         SwarmException missing = await Assert.ThrowsAsync<SwarmException>(() => BackupFile.CheckAsync(Path + "x", null, Cancellation));
         Assert.Equal(SwarmErrorCode.NotFound, missing.Code);
     }

@@ -9,7 +9,9 @@ namespace Swarm.Client.Tests.Backup;
 /// <summary>Checks that all commands in the guides for operators exist, and that the commands for backups work as described.</summary>
 public sealed partial class OperationsDocumentTests
 {
-    private static readonly string[] Pages = ["managers.md", "upgrade.md", "recover.md", "backup.md"];
+    private const string BackupHeading = "Back up and restore a cluster\n";
+
+    private static readonly string[] Pages = ["managers.md", "backup.md", "security.md"];
 
     [Fact]
     public void Commands_OfSwarmctl_AreKnown()
@@ -35,7 +37,7 @@ public sealed partial class OperationsDocumentTests
         string directory = Directory.CreateTempSubdirectory("swarm-operations-").FullName;
         try
         {
-            string chapter = Text().Split("\n## ").Single(static c => c.StartsWith("Backup and restore\n", StringComparison.Ordinal));
+            string chapter = Text().Split("\n## ").Single(static c => c.StartsWith(BackupHeading, StringComparison.Ordinal));
             string[] commands = [.. Commands(chapter)];
             Assert.Equal(["backup", "restore", "restore", "service"], commands.Select(static c => c.Split(' ')[1]));
             await File.WriteAllTextAsync(

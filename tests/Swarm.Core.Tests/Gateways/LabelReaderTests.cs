@@ -78,7 +78,7 @@ public sealed class LabelReaderTests
     [InlineData(GatewayLabels.Host, "a.example b.example", "'a.example b.example' is not a valid host name")]
     [InlineData(GatewayLabels.Path, "api", "for example /api")]
     [InlineData(GatewayLabels.Path, "/api/*", "for example /api")]
-    [InlineData(GatewayLabels.Port, "", "name or number")]
+    [InlineData(GatewayLabels.Port, "", "a port name, or a port number")]
     [InlineData(GatewayLabels.Port, "0", "from 1 to 65535")]
     [InlineData(GatewayLabels.Port, "99999", "from 1 to 65535")]
     [InlineData(GatewayLabels.Protocol, "tcp", "use http, https, h2c")]

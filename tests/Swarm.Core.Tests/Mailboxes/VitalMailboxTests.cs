@@ -151,7 +151,7 @@ public sealed class VitalMailboxTests
         queue.TryPost(() => second.SetResult(Thread.CurrentThread.IsThreadPoolThread));
 
         Assert.True(await second.Task.WaitAsync(TestLimits.Hang));
-        Assert.Contains("refused the thread 'test'", Assert.Single(lines), StringComparison.Ordinal);
+        Assert.Contains("Failed to start the dedicated thread 'test'", Assert.Single(lines), StringComparison.Ordinal);
     }
 
     [Fact]

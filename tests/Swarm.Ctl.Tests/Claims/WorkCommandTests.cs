@@ -153,9 +153,9 @@ public sealed class WorkCommandTests
     [InlineData("work revoke mail a", "has no holder")]
     [InlineData("work revoke locks x", "nobody holds the lock 'x'")]
     [InlineData("work run mail", "schedule 'mail' does not exist")]
-    [InlineData("work rm leader/billing", "a host has")]
+    [InlineData("work rm leader/billing", "a host still registers")]
     [InlineData("work rm mail", "--force")]
-    [InlineData("work rm leader/billing --force", "a host has")]
+    [InlineData("work rm leader/billing --force", "a host still registers")]
     public async Task Work_WrongCommand_SaysWhy(string command, string error)
     {
         await using TestManager manager = await StartAsync();

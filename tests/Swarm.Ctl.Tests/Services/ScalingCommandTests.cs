@@ -25,7 +25,7 @@ public sealed class ScalingCommandTests : IDisposable
     [InlineData("--replicas 1..2 --scale-on metric=queue:NaN", "metric=NAME:50")]
     [InlineData("--replicas 1..2 --scale-on metric=queue{a!=\"b\"}:5", "metric=NAME:50")]
     [InlineData("--replicas 1..2 --scale-on cpu=5%,cpu=6%", "contain the same source twice")]
-    [InlineData("--replicas 1..2 --scale-on memory=80%", "needs a reservation or a limit")]
+    [InlineData("--replicas 1..2 --scale-on memory=80%", "requires a memory reservation or limit")]
     [InlineData("--replicas 1..2 --scale-window 2h", "from 0s to 1h")]
     [InlineData("--replicas 1..2 --scale-metrics-page :1@other/", "use :PORT/PATH")]
     [InlineData("--replicas 1..2 --mode global", "only a replicated service")]

@@ -298,8 +298,8 @@ public sealed class StackCommandTests : IDisposable
         await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("st_web")!.WithUpdateStatus(waits)));
         Write("site.conf", "3");
 
-        (await manager.CtlAsync([.. deploy, "--dry-run"])).FailedWith("not promoted yet");
-        (await manager.CtlAsync(deploy)).FailedWith("not promoted yet");
+        (await manager.CtlAsync([.. deploy, "--dry-run"])).FailedWith("canaries are awaiting promotion");
+        (await manager.CtlAsync(deploy)).FailedWith("canaries are awaiting promotion");
         Assert.Equal(2, manager.Writer.Committed.All<Config>().Count());
     }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-import { ruleText, splitError, summarizeJobs, toBars } from '/page/scripts/model/jobs.js';
+import { describeCron, splitError, summarizeJobs, toBars } from '/page/scripts/model/jobs.js';
 import { findTabs } from '/page/scripts/model/pages.js';
 import { equal } from './equal.js';
 
@@ -16,7 +16,7 @@ export default {
   'writes rules in words'() {
     equal(
       ['Every day at 03:30 (UTC)', 'At 09:00, Monday through Friday (UTC)', 'Every 20 seconds', 'Every 1 h 30 min', 'Every day at 00:00 (UTC)', 'no rule (UTC)'],
-      ['30 3 * * *', '0 9 * * 1-5', '*/20 * * * * *', '@every 1h30m', '@daily', 'no rule'].map((expression) => ruleText({ expression, timeZone: 'UTC' })));
+      ['30 3 * * *', '0 9 * * 1-5', '*/20 * * * * *', '@every 1h30m', '@daily', 'no rule'].map((expression) => describeCron({ expression, timeZone: 'UTC' })));
   },
 
   'shows the innermost exception as the cause'() {

@@ -31,13 +31,13 @@ export default {
     equal('abc', texts(log));
   },
 
-  'reads colours'() {
-    equal([{ text: 'a', style: '' }, { text: 'b', style: 'bold colour-1' }, { text: 'c', style: 'colour-12' }, { text: 'd', style: '' }],
+  'reads colors'() {
+    equal([{ text: 'a', style: '' }, { text: 'b', style: 'bold color-1' }, { text: 'c', style: 'color-12' }, { text: 'd', style: '' }],
       split('a\x1b[1;31mb\x1b[0;94mc\x1b[md'));
   },
 
-  'reads colours with more than one number'() {
-    equal(['colour-9', '', 'colour-2'], split('\x1b[38;5;9ma\x1b[38;2;1;2;3mb\x1b[48;5;31;32mc').map((part) => part.style));
+  'reads colors with more than one number'() {
+    equal(['color-9', '', 'color-2'], split('\x1b[38;5;9ma\x1b[38;2;1;2;3mb\x1b[48;5;31;32mc').map((part) => part.style));
   },
 
   'removes all other sequences'() {

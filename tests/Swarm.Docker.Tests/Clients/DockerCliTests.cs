@@ -73,7 +73,7 @@ public sealed class DockerCliTests
         string[] blocks =
         [
             .. DocumentedShell
-                .Blocks("docs/guides/move-from-docker.md", "Replace the managers")
+                .Blocks(Page, "Migrate from Docker Swarm mode")
                 .Select(b => b.Replace("/run/swarm/", directory.FullName + "/", StringComparison.Ordinal)),
         ];
         string token = (await docker.SucceedAsync(blocks[0], ("DOCKER_HOST", dockerHost))).Trim();

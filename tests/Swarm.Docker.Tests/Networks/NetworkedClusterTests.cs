@@ -91,7 +91,7 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
             cluster.Containers(1).RunAsync(NetworkedCluster.Back, address)
         );
 
-        Assert.Contains($"the address {address} belongs to task", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"address {address} is in use by task", error.Message, StringComparison.Ordinal);
         await cluster.UntilReachableAsync(1, web);
         await cluster.UntilReachableAsync(0, await cluster.Containers(0).FindAsync(NetworkedCluster.Web));
     }

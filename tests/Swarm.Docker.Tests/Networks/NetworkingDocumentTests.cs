@@ -67,7 +67,7 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
     public async Task Commands_InOrder_DoWhatThePageSays()
     {
         // These commands work only before a service publishes a port. The following commands then use the larger network.
-        await RunAsync("Addresses of the cluster");
+        await RunAsync("Configure address pools");
 
         string created = await RunAsync("Create a network and connect services");
         Assert.Contains("web: 2/2 running, converged", created, StringComparison.Ordinal);
@@ -75,13 +75,13 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
 
         Assert.Contains("container ", await RunAsync("Publish a port"), StringComparison.Ordinal);
 
-        Assert.Matches(@"Name:\s+web\s+Address(?: 1)?:\s+10\.", await RunAsync("Attach a container of your own"));
+        Assert.Matches(@"Name:\s+web\s+Address(?: 1)?:\s+10\.", await RunAsync("Attach a standalone container"));
 
-        Assert.Contains("No problems found.", await RunAsync("Find problems"), StringComparison.Ordinal);
+        Assert.Contains("No problems found.", await RunAsync("Troubleshoot networking"), StringComparison.Ordinal);
 
-        await RunAsync("Options of a network");
+        await RunAsync("Encryption, IPv6 and other network options");
 
-        await RunAsync("Networks of single nodes");
+        await RunAsync("Bridge, macvlan and ipvlan networks");
         ToolResult networks = (await Swarmctl.RunAsync(Socket, "network", "ls")).Succeeded();
         Assert.Equal(
             ["bridge", "host", "ingress", "inner", "lan", "secret", "shop", "six", "wide"],

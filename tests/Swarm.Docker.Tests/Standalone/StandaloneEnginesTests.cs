@@ -82,7 +82,7 @@ public sealed class StandaloneEnginesTests(StandaloneEngines engines)
         await engines.WaitAsync("docker ps --all --filter name=stays --format '{{.Status}}' | grep '^Host Down$'");
         await engines.WaitAsync("docker info | grep Unhealthy");
         ToolResult unreachable = await engines.RunAsync("docker exec stays true");
-        Assert.Contains("the engine of the container node-2/stays does not respond", unreachable.Error, StringComparison.Ordinal);
+        Assert.Contains("the engine hosting container node-2/stays is not responding", unreachable.Error, StringComparison.Ordinal);
         string created = await engines.SucceedAsync(Run);
         string name = await engines.SucceedAsync("docker ps --no-trunc --format '{{.Names}}' --filter id=" + created);
         Assert.StartsWith("node-1/", name, StringComparison.Ordinal);

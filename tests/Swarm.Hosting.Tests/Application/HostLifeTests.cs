@@ -191,7 +191,7 @@ public sealed class HostLifeTests : IDisposable
 
         await host.StopAsync().WaitAsync(TestLimits.Hang);
 
-        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("cannot note the stop", StringComparison.Ordinal)));
+        await Eventually.TrueAsync(() => log.Lines.Any(static line => line.Contains("record the shutdown", StringComparison.Ordinal)));
         Assert.True(_probe.Ended.Task.IsCompleted);
     }
 

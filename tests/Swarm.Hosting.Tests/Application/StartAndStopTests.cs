@@ -64,7 +64,7 @@ public sealed class StartAndStopTests : IDisposable
     // Hangfire#2497: no job ran, because another service never left StartAsync.
     [Theory]
     [InlineData(false, 65, "the application has not started after a minute")]
-    [InlineData(true, 15, "before it has started, but jobs run only after the start")]
+    [InlineData(true, 15, "during startup, but jobs run only after startup completes")]
     public void StartThatNeverEnds_IsReported(bool waitsForARequest, int seconds, string problem)
     {
         Use(isFirst: false, start: (caller, time, stop) =>
@@ -159,7 +159,7 @@ public sealed class StartAndStopTests : IDisposable
         Task stopped = host.Host.Create("stop").RunAsync(host.Program.StopAsync);
 
         Assert.InRange(_world.Until(() => stopped.IsCompleted), 25, 29);
-        Assert.Equal(1, _world.Logged("the jobs of the job kind 'mail' get only 20s"));
+        Assert.Equal(1, _world.Logged("jobs of the job kind 'mail' get only 20s"));
     }
 
     [Fact]

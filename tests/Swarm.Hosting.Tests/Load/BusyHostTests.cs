@@ -177,7 +177,7 @@ public sealed class BusyHostTests : IDisposable
         _world.Call(0, static c => c.Keys.RemoveAsync("0"));
 
         _world.Until(() => !_world.Tenants[0].IsRunning);
-        Assert.Single(_world.Log, static line => line.Contains("a callback of the token of", StringComparison.Ordinal));
+        Assert.Single(_world.Log, static line => line.Contains("a cancellation callback for", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -202,7 +202,7 @@ public sealed class BusyHostTests : IDisposable
         _world.RunFor(60);
 
         Assert.Single(_world.Mails);
-        Assert.Contains(_world.Log, static line => line.Contains("a listener of metrics", StringComparison.Ordinal));
+        Assert.Contains(_world.Log, static line => line.Contains("a metrics or activity listener", StringComparison.Ordinal));
     }
 
     // etcd#15247: a leader with a stalled disk kept its leadership, and all leases were revoked.

@@ -42,11 +42,11 @@ public sealed class ClaimFormatTests : IDisposable
             ),
             "has no job"
         );
-        Rejects(Target.WithAddKey(new()), "has no action AddKey");
-        Rejects(Target.WithAcquireLock(new() { Name = "a" }), "has no action AcquireLock");
-        Rejects(Target.WithWork("key/tenant").WithEnqueue(new() { Job = new() }), "has no action Enqueue");
+        Rejects(Target.WithAddKey(new()), "does not support the AddKey action");
+        Rejects(Target.WithAcquireLock(new() { Name = "a" }), "does not support the AcquireLock action");
+        Rejects(Target.WithWork("key/tenant").WithEnqueue(new() { Job = new() }), "does not support the Enqueue action");
         Rejects(Target.WithWork(ClaimIds.Locks).WithAcquireLock(new()), "lock name");
-        Rejects(Target.WithWork(ClaimIds.Locks).WithAcquireLock(new() { Name = "a" }), "begins with its lease");
+        Rejects(Target.WithWork(ClaimIds.Locks).WithAcquireLock(new() { Name = "a" }), "must start with its lease");
         Rejects(Target.WithEnqueue(new() { Job = new() { Arguments = data } }), "too large");
         Rejects(Target.WithEnqueue(new() { Job = new() { Group = text } }), "too long");
         Rejects(Target.WithCheckpoint(new() { Data = data }), "too large");

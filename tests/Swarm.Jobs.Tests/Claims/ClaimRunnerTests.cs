@@ -17,7 +17,7 @@ public sealed class ClaimRunnerTests
     {
         using LogRecorder log = Run();
 
-        Assert.Single(log.Lines, static l => l.Contains("does not support leases", StringComparison.Ordinal));
+        Assert.Single(log.Lines, static l => l.Contains("does not support this version's leases", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class ClaimRunnerTests
         using LogRecorder log = Run(Api.Ext.Claims.BindService(manager));
 
         Assert.True(manager.Requests.Count > 1);
-        Assert.DoesNotContain(log.Lines, static l => l.Contains("does not support leases", StringComparison.Ordinal));
+        Assert.DoesNotContain(log.Lines, static l => l.Contains("does not support this version's leases", StringComparison.Ordinal));
     }
 
     // The leader can already have given work to this lease.

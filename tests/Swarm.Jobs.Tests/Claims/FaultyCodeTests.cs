@@ -65,7 +65,7 @@ public sealed class FaultyCodeTests : IDisposable
 
         SwarmException error = _world.Start(hosts: 1).Fails(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
 
-        Assert.Contains("while its error was read or logged", error.Message, StringComparison.Ordinal);
+        Assert.Contains("while reading or logging the original exception", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -90,7 +90,7 @@ public sealed class KeyedWorkTests : IDisposable
         _world.RunFor(3_610);
 
         Assert.Equal(("3", 3), (Loads, _world.Tenants.Count));
-        Assert.DoesNotContain(_world.Log, static line => line.Contains("ignores", StringComparison.Ordinal));
+        Assert.DoesNotContain(_world.Log, static line => line.Contains("ignoring", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -260,8 +260,8 @@ public sealed class KeyedWorkTests : IDisposable
         Add(term, number: 2);
         _world.Call(0, static c => c.Keys.RemoveAsync("acme"));
 
-        Assert.Contains("is late", Assert.Throws<RpcException>(() => Add(term, number: 1)).Message, StringComparison.Ordinal);
-        Assert.Contains("is late", Assert.Throws<RpcException>(() => Add(term - 1, number: 3)).Message, StringComparison.Ordinal);
+        Assert.Contains("out of order", Assert.Throws<RpcException>(() => Add(term, number: 1)).Message, StringComparison.Ordinal);
+        Assert.Contains("out of order", Assert.Throws<RpcException>(() => Add(term - 1, number: 3)).Message, StringComparison.Ordinal);
         Assert.Empty(_world.Call(0, static c => c.Keys.ListAsync()));
 
         void Add(ulong ofTerm, ulong number)

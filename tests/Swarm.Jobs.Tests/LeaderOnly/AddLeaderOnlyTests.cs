@@ -25,8 +25,8 @@ public sealed class AddLeaderOnlyTests : IDisposable
         long second = await RunAsync();
 
         Assert.True(second > first, $"term {second} after term {first}");
-        Assert.DoesNotContain(_host.Lines, static l => l.Contains("ignores", StringComparison.Ordinal));
-        Assert.Equal(2, _host.Lines.Count(static l => l.Contains("stops the leader-only work invoices", StringComparison.Ordinal)));
+        Assert.DoesNotContain(_host.Lines, static l => l.Contains("ignoring", StringComparison.Ordinal));
+        Assert.Equal(2, _host.Lines.Count(static l => l.Contains("stopping the leader-only work invoices", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class AddLeaderOnlyTests : IDisposable
     {
         var options = new LeaseOptions { Duration = TimeSpan.FromSeconds(seconds) };
 
-        Assert.Contains("from 6 s to 15 s", new LeaseOptions.Validator().Validate(null, options).FailureMessage, StringComparison.Ordinal);
+        Assert.Contains("between 6 and 15", new LeaseOptions.Validator().Validate(null, options).FailureMessage, StringComparison.Ordinal);
     }
 
     private async Task<long> RunAsync()

@@ -17,8 +17,8 @@ public sealed class AbandonedLockTests
         GC.Collect();
         world.RunFor(15);
 
-        Assert.StartsWith("without being disposed the lock 'forgotten'", world.Machines[0].Health.Description, StringComparison.Ordinal);
-        Assert.Equal(1, world.Logged("without being disposed"));
+        Assert.StartsWith("the lock 'forgotten' was never disposed", world.Machines[0].Health.Description, StringComparison.Ordinal);
+        Assert.Equal(1, world.Logged("was never disposed"));
         Assert.Null(world.Call(0, static c => c.Locks.TryAcquireAsync("forgotten")));
         world.Call(0, static c => c.Node.Client.Work.RevokeAsync("locks", "forgotten"));
         world.RunFor(5);

@@ -310,7 +310,7 @@ public sealed class FollowerAndBatchTests : IDisposable
         _world.Start(_world.Machines[0]);
         _world.RunFor(TimeSpan.FromMinutes(11));
 
-        Assert.Contains("nobody has closed it", _world.Find("end").Error!.Message, StringComparison.Ordinal);
+        Assert.Contains("was never closed", _world.Find("end").Error!.Message, StringComparison.Ordinal);
         _world.Call(0, static c => c.Mails.RetryAsync("end"));
         _world.RunFor(1);
 
@@ -390,7 +390,7 @@ public sealed class FollowerAndBatchTests : IDisposable
 
         SwarmException error = _world.Fails(0, static c => c.Mails.RetryAsync("follower"));
 
-        Assert.Contains("follows a job that no longer exists", error.Message, StringComparison.Ordinal);
+        Assert.Contains("continuation of a job that no longer exists", error.Message, StringComparison.Ordinal);
         Assert.Empty(Started);
     }
 

@@ -41,7 +41,7 @@ public sealed class FullQueueTests : IDisposable
         );
         Assert.Equal(
             "the job kind 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more jobs "
-                + "at the same time. More memory raises the limit: the smallest manager can use 56 MiB",
+                + "concurrently. Adding memory raises the limit: the smallest manager can use 56 MiB",
             Fill(bytes: 20_000).Message
         );
         RequireOtherWork();

@@ -503,11 +503,11 @@ public sealed class JobHistoryTests : IDisposable
         _world.Start(hosts: 1);
 
         Assert.Equal("there is no job kind 'job/nope'", Fails(() => GetReport("job/nope")));
-        Assert.Equal("the number of periods must be from 1 to 1440", Fails(() => GetReport(periods: 1_441)));
-        Assert.Equal("the limit must be from 1 to 1000", Fails(() => ListCauses(limit: 0)));
+        Assert.Equal("the number of periods must be between 1 and 1440", Fails(() => GetReport(periods: 1_441)));
+        Assert.Equal("the limit must be between 1 and 1000", Fails(() => ListCauses(limit: 0)));
         Assert.EndsWith("or is older than the history", Fails(() => Get("a")), StringComparison.Ordinal);
         Assert.EndsWith(
-            "Begin with the first page",
+            "Start again from the first page",
             Fails(() => List(new() { List = JobList.Failed, PageToken = "x" })),
             StringComparison.Ordinal
         );

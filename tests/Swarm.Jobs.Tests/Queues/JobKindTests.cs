@@ -53,7 +53,7 @@ public sealed class JobKindTests : IDisposable
 
     [Theory]
     [InlineData(1, null, "handlers of the queue 'default'")]
-    [InlineData(5, 1, "which cannot end before it does")]
+    [InlineData(5, 1, "which cannot finish until it does")]
     public void HandlerWaitingForAnotherKind_InItsOwnFullQueue_IsReported(int concurrency, int? limit, string problem)
     {
         _world.Application = node =>

@@ -224,7 +224,7 @@ public sealed class JobQueueTests : IDisposable
                 Error = new JobError
                 {
                     ExceptionType = "System.TimeoutException",
-                    Message = "TimeoutException: the attempt has exceeded its timeout of 2s",
+                    Message = "TimeoutException: the attempt exceeded its timeout of 2s",
                 },
                 WaitReason = JobWaitReason.RetryDelay,
             },
@@ -241,7 +241,7 @@ public sealed class JobQueueTests : IDisposable
         _world.RunFor(20);
 
         Assert.Equal(JobState.Running, Find("a").State);
-        Assert.Equal("the job 'mail:a' ignores its stop request", run.Host.Health.Description);
+        Assert.Equal("the job 'mail:a' is ignoring cancellation", run.Host.Health.Description);
         _world.Send(0, ClaimAction.Revoke, _world.Claims(Job)[0]);
         Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Manager.WaitAsync("mail:a")).Code);
     }
@@ -388,7 +388,7 @@ public sealed class JobQueueTests : IDisposable
     {
         var error = Assert.Throws<OptionsValidationException>(() => Start(queue: static queue => queue.Concurrency = -1));
 
-        Assert.Equal("JobQueueOptions.Concurrency of 'default' is -1. Set a value from 0 to 10000.", error.Message);
+        Assert.Equal("JobQueueOptions.Concurrency of 'default' is -1. It must be between 0 and 10000.", error.Message);
     }
 
     private void Start(Action<JobOptions>? job = null, Action<JobQueueOptions>? queue = null, int hosts = 3)

@@ -114,7 +114,7 @@ public sealed class LostHostTests : IDisposable
 
         _world.RunFor(400);
         Assert.Equal(JobWaitReason.LostHosts, _world.Find("a").WaitReason);
-        Assert.Contains("cannot continue", _world.Leader.Health.Description, StringComparison.Ordinal);
+        Assert.Contains("is stuck", _world.Leader.Health.Description, StringComparison.Ordinal);
 
         _world.Network.Heal();
         _world.Until(() => _world.Mails.Count == 4);
@@ -164,7 +164,7 @@ public sealed class LostHostTests : IDisposable
         }
 
         _world.RunFor(120);
-        Assert.StartsWith("3 processes have died", _world.Find("poison").Error?.Message, StringComparison.Ordinal);
+        Assert.StartsWith("3 processes died", _world.Find("poison").Error?.Message, StringComparison.Ordinal);
         Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the job 'mail:poison' has failed")));
         Assert.Equal(8, _world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Succeeded })).Count);
     }
@@ -365,7 +365,7 @@ public sealed class LostHostTests : IDisposable
         _world.Network.Heal();
 
         _world.Until(() => _world.Mails.Count == 2);
-        Assert.Equal((1, 1), (_world.Mails[1].Attempt.Number, _world.Logged("during an outage of the cluster")));
+        Assert.Equal((1, 1), (_world.Mails[1].Attempt.Number, _world.Logged("during a cluster outage")));
     }
 
     [Theory]

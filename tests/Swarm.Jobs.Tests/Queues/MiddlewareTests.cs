@@ -67,8 +67,8 @@ public sealed class MiddlewareTests : IDisposable
 
         Exception error = Assert.Throws<InvalidOperationException>(() => _world.Enqueue("null"));
 
-        Assert.StartsWith("Careless.EnqueueAsync has returned null", error.Message, StringComparison.Ordinal);
-        Assert.Contains("Careless.HandleAsync has returned null", _world.Find("a").Error!.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Careless.EnqueueAsync returned null", error.Message, StringComparison.Ordinal);
+        Assert.Contains("Careless.HandleAsync returned null", _world.Find("a").Error!.Message, StringComparison.Ordinal);
     }
 
     private ClaimWorld Start()

@@ -64,7 +64,7 @@ public sealed class RetryTests : IDisposable
         _world.RunFor(60);
 
         Assert.Equal([1, 4, 7, 7, 7], Gaps);
-        Assert.Equal(1, _world.Logged("the DelayGenerator of the job kind 'mail' has thrown"));
+        Assert.Equal(1, _world.Logged("the DelayGenerator of the job kind 'mail' threw"));
     }
 
     [Theory]
@@ -135,7 +135,7 @@ public sealed class RetryTests : IDisposable
 
         _world.Enqueue("second", group: "g");
         _world.RunFor(10);
-        Assert.Contains("holds up the other jobs of its group", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("is blocking the rest of its group", _world.Machines[0].Health.Description, StringComparison.Ordinal);
 
         _world.Call(0, static c => c.Manager.CancelAsync("mail:first"));
         _world.RunFor(10);

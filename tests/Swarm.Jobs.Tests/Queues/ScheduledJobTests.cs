@@ -189,7 +189,7 @@ public sealed class ScheduledJobTests : IDisposable
     [Theory]
     [InlineData("invoices", "nightly", "UTC", "is not a valid cron expression")]
     [InlineData("invoices", EachMinute, "Mars", "is unknown on this machine")]
-    [InlineData("my job", EachMinute, "UTC", "cannot be the name")]
+    [InlineData("my job", EachMinute, "UTC", "is not a valid work name")]
     public void InvalidValues_AreRejected(string name, string cron, string zone, string expected)
     {
         ISwarmBuilder node = new ServiceCollection().AddSwarmNode();

@@ -51,7 +51,7 @@ public sealed class SharedQueueHostTests : IDisposable
         _world.RunFor(15);
 
         Assert.Single(_world.Mails);
-        Assert.Equal(1, _world.Logged("which cannot end before it does"));
+        Assert.Equal(1, _world.Logged("which cannot finish until it does"));
     }
 
     [Fact]

@@ -152,14 +152,14 @@ public sealed class WaitingJobTests : IDisposable
 
         _world.RunFor(15);
 
-        Assert.Contains("which cannot end before it does", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+        Assert.Contains("which cannot finish until it does", _world.Machines[0].Health.Description, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("child", 2, "all 2 handlers of the queue 'default' on this host wait for jobs that need their places")]
+    [InlineData("child", 2, "all 2 handlers of the queue 'default' on this host are waiting for jobs that need the same capacity")]
     [InlineData("child", 3, null)]
-    [InlineData("group", 9, "waits for the job 'mail:child-a', which cannot end before it does")]
-    [InlineData("itself", 9, "waits for the job 'mail:a', which cannot end before it does")]
+    [InlineData("group", 9, "is waiting for the job 'mail:child-a', which cannot finish until it does")]
+    [InlineData("itself", 9, "is waiting for the job 'mail:a', which cannot finish until it does")]
     [InlineData("lock", 9, "waits for the lock 'a', which it holds itself")]
     public void HandlersThatWaitForThemselves_AreReported(string kind, int concurrency, string? problem)
     {
@@ -222,7 +222,7 @@ public sealed class WaitingJobTests : IDisposable
 
         _world.RunFor(15);
 
-        Assert.Equal(1, _world.Logged("whose holder waits for one of its locks"));
+        Assert.Equal(1, _world.Logged("whose holder is waiting for one of its locks"));
     }
 
     private IEnumerable<JobWaitReason> ListReasons() =>

@@ -167,8 +167,8 @@ public sealed class GatewayRuleTests
         );
         await harness.UpdateServiceAsync(earlier, static s => s.Replicated.Replicas = 3);
 
-        Assert.Contains($"there is no label {Label}: ", created.Message, StringComparison.Ordinal);
-        Assert.Contains($"there is no label {Label}: ", updated.Message, StringComparison.Ordinal);
+        Assert.Contains($"unknown label {Label}: ", created.Message, StringComparison.Ordinal);
+        Assert.Contains($"unknown label {Label}: ", updated.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -76,13 +76,13 @@ async function call(path, options = {}) {
   }
 
   if (response.ok) return response;
-  if (response.status === 401) signInAgain(response);
+  if (response.status === 401) redirectToSignIn(response);
   const body = await response.json().catch(() => null);
   throw new ApiError(body?.error ?? `The server responded with status ${response.status}.`, response.status);
 }
 
 // An application with its own authentication serves its own sign-in page.
-function signInAgain(response) {
+function redirectToSignIn(response) {
   if (response.headers.get('www-authenticate') === 'Bearer') location.replace(`login${location.hash}`);
   else location.reload();
 }

@@ -46,7 +46,7 @@ export function fromLeader(path, values = {}) {
 }
 
 /** Refetches polled data after the user changes the cluster. */
-export function pollAgain() {
+export function refetch() {
   generation++;
   refresh();
 }

@@ -20,7 +20,7 @@ export function follow() {
 function connect() {
   clearTimeout(retryTimer);
   const on = (receive) => (data) => {
-    expectEvents();
+    resetSilenceTimer();
     receive(data);
   };
   closeStream = openStream('live', {
@@ -43,7 +43,7 @@ function connect() {
       retryTimer = setTimeout(connect, retryDelay);
     },
   });
-  expectEvents();
+  resetSilenceTimer();
 }
 
 async function readAccess() {
@@ -55,7 +55,7 @@ async function readAccess() {
   }
 }
 
-function expectEvents() {
+function resetSilenceTimer() {
   clearTimeout(silenceTimer);
   silenceTimer = setTimeout(() => {
     disconnect();

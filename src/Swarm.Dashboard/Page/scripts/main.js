@@ -44,15 +44,15 @@ onRefresh(() => {
   const { title, content, section } = isReady ? view(current) : { title: 'Connecting', content: empty('Waiting for cluster state…') };
 
   // If there are containers too, work pages share one tab.
-  const isBelowWork = section !== undefined && !isApplication(app.cluster, app.features);
-  const tab = isBelowWork ? 'work' : section ?? current.name;
+  const isWorkSubpage = section !== undefined && !isApplication(app.cluster, app.features);
+  const tab = isWorkSubpage ? 'work' : section ?? current.name;
   document.title = `${title} · Swarm`;
   render(document.getElementById('top'), topView(tab, isReady));
   render(main,
     app.cluster.problem && h('p', { key: 'problem', class: 'panel error', role: 'alert' }, app.cluster.problem),
     h('div', { key: pageOf(current), class: 'page' },
       isReady && current.parts.length === 0 && moreTabs(tab),
-      isBelowWork && h('div', { key: 'work' }, subtabs('Work pages', [], section || 'work', workTabs(app.features, 'work'))),
+      isWorkSubpage && h('div', { key: 'work' }, subtabs('Work pages', [], section || 'work', workTabs(app.features, 'work'))),
       content));
   if (hasNewPage) {
     hasNewPage = false;

@@ -166,7 +166,7 @@ internal sealed partial class ClaimController : ISuspectSource
         if (!host.IsEndKnown && !host.Lease.IsReleased && host.Lost.Count == 0 && !(host.Lease.IsStopping && host.Claims.Count == 0))
         {
             string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
-            context.Log($"a lease of the host {node} has expired. Its keys, jobs and locks get new holders");
+            context.Log($"a lease held by host {node} expired. Its keys, jobs and locks will be reassigned");
         }
 
         host.IsEndKnown = true;

@@ -58,7 +58,8 @@ internal static class JobLinks
 
         claims.Fail(
             claim,
-            $"its batch got no new job for {GoDuration.Format(ClaimLimits.MaxOpenBatchTime)}, and nobody has closed it, so it can be incomplete. "
+            $"its batch received no new jobs for {GoDuration.Format(ClaimLimits.MaxOpenBatchTime)} "
+                + "and was never closed, so it may be incomplete. "
                 + "Call CloseAsync after the last job. To run this job anyway, retry it"
         );
     }

@@ -36,7 +36,7 @@ internal sealed class JobHistoryService(
         RunAsync(context, async (state, search) =>
         {
             int max = request.ByHour ? ClaimLimits.MaxHistoryHours : ClaimLimits.MaxHistoryMinutes;
-            ClaimErrors.Require(request.Periods > 0 && request.Periods <= max, $"the number of periods must be from 1 to {max}");
+            ClaimErrors.Require(request.Periods > 0 && request.Periods <= max, $"the number of periods must be between 1 and {max}");
             Dictionary<string, WorkStatus> queues = SelectQueues(state, request.Work).ToDictionary(static queue => queue.Work);
             long now = Now.ToUnixTimeMilliseconds();
             JobReport report = await _index.ReadAsync(
@@ -59,7 +59,7 @@ internal sealed class JobHistoryService(
         RunAsync(context, async (state, _) =>
         {
             RequireLimit(request.Limit);
-            ClaimErrors.Require(request.Offset <= MaxOffset, $"the offset can be at most {MaxOffset}. Search the text of the error");
+            ClaimErrors.Require(request.Offset <= MaxOffset, $"the offset cannot exceed {MaxOffset}. Search by error text instead");
             string[] queues = [.. SelectQueues(state, request.Work).Select(static queue => queue.Work)];
             ListJobCausesResponse response = await _index.ReadAsync((index, head) => ReadCauses(index, head, queues, request));
             foreach (Cause cause in response.Causes)
@@ -74,7 +74,7 @@ internal sealed class JobHistoryService(
         RunAsync(context, async (state, search) =>
         {
             RequireLimit(request.Limit);
-            ClaimErrors.Require(Enum.IsDefined(request.List), "the leader does not know this list. Upgrade all managers");
+            ClaimErrors.Require(Enum.IsDefined(request.List), "the leader does not support this job list. Upgrade all managers");
             WorkStatus queue = GetQueue(state, request.Work);
             ListJobsResponse response = await search.ListAsync(request, queue);
             await ExplainAsync(response.Jobs, queue);
@@ -83,7 +83,7 @@ internal sealed class JobHistoryService(
 
     public override Task<JobDetails> GetJob(GetJobRequest request, ServerCallContext context) => RunAsync(context, async (state, search) =>
         {
-            ClaimErrors.Require(ClaimIds.IsValidKey(request.Key), "the id of the job is not valid");
+            ClaimErrors.Require(ClaimIds.IsValidKey(request.Key), "the job ID is not valid");
             request = request.WithWork(await ResolveKindAsync(state, search, request));
             WorkStatus queue = GetQueue(state, request.Work);
             Claim? stored = ClaimRecords.FindClaim(state, ClaimIds.Of(request.Work, request.Key));
@@ -107,7 +107,7 @@ internal sealed class JobHistoryService(
     public override Task<ListMatchesResponse> ListMatches(ListMatchesRequest request, ServerCallContext context) =>
         RunAsync(context, async (_, search) =>
         {
-            ClaimErrors.Require(ClaimIds.IsValidKey(request.Text), $"the text must have 1 to {ClaimLimits.MaxKeyLength} characters");
+            ClaimErrors.Require(ClaimIds.IsValidKey(request.Text), $"the search text must be 1 to {ClaimLimits.MaxKeyLength} characters");
             return new ListMatchesResponse { Matches = { await search.FindMatchesAsync(request.Text) } };
         });
 
@@ -151,7 +151,7 @@ internal sealed class JobHistoryService(
     }
 
     private static void RequireLimit(uint limit) =>
-        ClaimErrors.Require(limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be from 1 to {ClaimLimits.MaxBatch}");
+        ClaimErrors.Require(limit is > 0 and <= ClaimLimits.MaxBatch, $"the limit must be between 1 and {ClaimLimits.MaxBatch}");
 
     private static WorkStatus GetQueue(StoreView state, string work) =>
         ClaimRules.Of(work).IsJob && ClaimRecords.FindWork(state, work) is { IsRemoved: false } queue
@@ -257,7 +257,8 @@ internal sealed class JobHistoryService(
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(request.Work)} has no job '{request.Key}'. It was never added, was deleted, or is older than the history"
+                $"{ClaimIds.Describe(request.Work)} has no job '{request.Key}'. "
+                    + "It was never enqueued, was deleted, or is older than the history"
             )
             {
                 Reason = ClaimReasons.ClaimNotFound,

@@ -173,7 +173,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
     private static (long Number, string Id) ReadToken(string token) =>
         token.Split('/', 2) is [var first, var id] && long.TryParse(first, CultureInfo.InvariantCulture, out long number)
             ? (number, id)
-            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the token of the page is not valid. Begin with the first page");
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the page token is not valid. Start again from the first page");
 
     private static string CreateToken(long number, string id) => string.Create(CultureInfo.InvariantCulture, $"{number}/{id}");
 

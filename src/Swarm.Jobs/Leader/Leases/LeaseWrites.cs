@@ -18,11 +18,11 @@ internal static class LeaseWrites
     {
         ClaimErrors.Require(
             request.LeaseId.Length > 0,
-            "the lease id is missing, so this host is incompatible with the leader. Run the same version on both"
+            "the lease ID is missing, so this host is incompatible with the leader. Run the same version on both"
         );
         bool isValidId = request.LeaseId.Length <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
-        ClaimErrors.Require(isValidId, "the id of a lease must have 1 to 64 letters and digits");
-        ClaimErrors.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the port of the web server is not valid");
+        ClaimErrors.Require(isValidId, "a lease ID must consist of 1 to 64 letters and digits");
+        ClaimErrors.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the web server port is not valid");
         ClaimErrors.Require(request.Padding.Length <= ClaimLimits.RenewalPaddingBytes, "the padding is too large");
         if (request.Create is not { } lease)
         {
@@ -33,15 +33,15 @@ internal static class LeaseWrites
         ClaimErrors.Require(isValidDuration, $"a lease can last at most {ClaimLimits.MaxLeaseDuration.TotalSeconds:0} s");
         ClaimErrors.Require(
             lease.LongDurationMs <= ClaimLimits.MaxLongLeaseDuration.TotalMilliseconds,
-            "the lease for long claims is too long"
+            "the lease duration for long-running jobs is too long"
         );
         ClaimErrors.Require(
             lease.ProcessId.Length <= MaxIdLength && request.StoppedProcessIds.Count <= ClaimLimits.MaxStoppedProcesses,
-            "the ids of the processes are not valid"
+            "the process IDs are not valid"
         );
         ClaimErrors.Require(
             request.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
-            "the lowest fencing token is out of range"
+            "the minimum fencing token is out of range"
         );
         ClaimErrors.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
         int scheduleBytes = lease.Offers.SelectMany(static offer => offer.Schedules).Sum(static schedule => schedule.CalculateSize());
@@ -49,17 +49,17 @@ internal static class LeaseWrites
         foreach (WorkOffer offer in lease.Offers)
         {
             int maxShards = ClaimRules.Of(offer.Work).IsKeySet ? ClaimLimits.MaxShards : 0;
-            ClaimErrors.Require(ClaimIds.IsValidWork(offer.Work), "the name of the work is not valid");
+            ClaimErrors.Require(ClaimIds.IsValidWork(offer.Work), "the work name is not valid");
             ClaimErrors.Require(
                 offer.Concurrency <= ClaimLimits.MaxConcurrency
                     && offer.Shards <= maxShards
                     && offer.KeepFailedMs >= 0
                     && offer.KeepFailedMs <= ClaimLimits.MaxDelay.TotalMilliseconds,
-                "a number of the work is too large"
+                "a numeric setting of the work is out of range"
             );
-            ClaimErrors.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate is not valid");
+            ClaimErrors.Require(IsValid(offer.Limits?.Rate) && IsValid(offer.Limits?.RatePerPartition), "a rate limit is not valid");
             ClaimErrors.Require(offer.Queue.Length == 0 || ClaimIds.IsValidName(WorkKind.Job, offer.Queue), "the queue name is not valid");
-            ClaimErrors.Require(offer.RenamedTo.Length == 0 || IsValidRename(offer), "the new name of the job kind is not valid");
+            ClaimErrors.Require(offer.RenamedTo.Length == 0 || IsValidRename(offer), "the job kind's new name is not valid");
             ClaimCommandBatch.ValidateSchedules(offer);
         }
     }
@@ -80,7 +80,7 @@ internal static class LeaseWrites
         bool endsEarlier = request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any();
         if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesOfNode)
         {
-            throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait until some of them have ended");
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait for some of them to expire");
         }
 
         foreach (HostLease lease in earlier)

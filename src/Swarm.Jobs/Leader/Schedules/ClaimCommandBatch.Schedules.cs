@@ -14,7 +14,7 @@ internal sealed partial class ClaimCommandBatch
     {
         foreach (DeclaredSchedule schedule in offer.Schedules)
         {
-            ClaimErrors.Require(ClaimRules.Of(offer.Work).IsJob, "a schedule needs a job kind");
+            ClaimErrors.Require(ClaimRules.Of(offer.Work).IsJob, "a schedule requires a job kind");
             ValidateScheduleId(schedule.Id);
             schedule.Rule = ScheduledJobs.Validate(schedule.Rule);
             schedule.Job = ValidateScheduledJob(schedule.Job).WithKeepMs(schedule.Job.KeepMs);
@@ -22,7 +22,7 @@ internal sealed partial class ClaimCommandBatch
     }
 
     private static void ValidateScheduleId(string id) =>
-        ClaimErrors.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the id of the schedule is not valid");
+        ClaimErrors.Require(ClaimIds.IsValidKey(id) && id.Length <= ClaimLimits.MaxScheduleIdLength, "the schedule ID is not valid");
 
     private static JobSpec ValidateScheduledJob(JobSpec? job)
     {
@@ -75,7 +75,7 @@ internal sealed partial class ClaimCommandBatch
                 claims.Write(stored);
                 return Success;
             default:
-                throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{id}' does not exist. Its id is case-sensitive")
+                throw new SwarmException(SwarmErrorCode.NotFound, $"the schedule '{id}' does not exist. Schedule IDs are case-sensitive")
                 {
                     Reason = ClaimReasons.ScheduleNotFound,
                 };
@@ -85,13 +85,13 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult SetSchedule(ClaimCommand command, JobSchedule? stored)
     {
         ClaimRules rules = ValidateTarget(command);
-        ClaimErrors.Require(rules.IsJob, "a schedule needs a job kind");
+        ClaimErrors.Require(rules.IsJob, "a schedule requires a job kind");
         ScheduleRule rule = ScheduledJobs.Validate(command.SetSchedule.Rule);
         if (!CronRule.TryParse(rule.Expression, (CronDialect)rule.Dialect, rule.TimeZone, default, out _, out string? error))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the leader cannot read the schedule '{command.ScheduleId}': {error}"
+                $"the leader cannot parse the schedule '{command.ScheduleId}': {error}"
             );
         }
 
@@ -119,7 +119,7 @@ internal sealed partial class ClaimCommandBatch
 
     private ClaimResult Trigger(JobSchedule schedule, string jobId, long keepMs)
     {
-        ClaimErrors.Require(ClaimIds.IsValidKey(jobId), "the id of the job is not valid");
+        ClaimErrors.Require(ClaimIds.IsValidKey(jobId), "the job ID is not valid");
         ValidateDelay(keepMs);
         WorkStatus work = GetWork(schedule.Work);
         Claim claim = ScheduledJobs.CreateJob(schedule, jobId, planned: null);

@@ -196,7 +196,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         failure = job?.State switch
         {
             null => "the job was deleted",
-            State.Cancelled => "the job was cancelled",
+            State.Cancelled => "the job was canceled",
             State.Failed => schedule.IsDeclared ? job.Error : job.Error[..Math.Min(job.Error.Length, MaxShortReason)],
             _ => null,
         };

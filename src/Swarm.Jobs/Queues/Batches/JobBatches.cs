@@ -26,6 +26,6 @@ internal sealed class JobBatches(JobClient client) : IJobBatches
         ArgumentNullException.ThrowIfNull(id);
         return JobId.TryParse(id, out string? kind, out string? key)
             ? new BatchHandle(kind, key, client.Catalog.Root)
-            : throw new ArgumentException($"'{id}' is not a batch id. Pass the value of JobBatch.Id.", nameof(id));
+            : throw new ArgumentException($"'{id}' is not a batch ID. Pass the value of JobBatch.Id.", nameof(id));
     }
 }

@@ -102,7 +102,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         }
         catch (SwarmException e) when (e.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.PermissionDenied)
         {
-            string message = $"the job '{added.Id}' is stored, so do not enqueue it again. Only the wait for it has failed";
+            string message = $"the job '{added.Id}' was stored, but waiting for it failed. Do not enqueue it again";
             throw new SwarmException(e.Code, message, e) { Reason = ClaimReasons.JobStored, Arguments = [added.Id] };
         }
 
@@ -184,7 +184,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
                     .EnqueueAsync(context, (next, nextToken) => CallAsync(index + 1, next, nextToken), token);
                 return (call is null ? null : await call)
                     ?? throw new InvalidOperationException(
-                        $"{all[index].GetType().Name}.EnqueueAsync has returned null. Return the result of next."
+                        $"{all[index].GetType().Name}.EnqueueAsync returned null. Return the result of calling next."
                     );
             }
         }
@@ -245,16 +245,16 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     {
         string? problem = options switch
         {
-            _ when options.Delay > ClaimLimits.MaxDelay => "Delay can be at most 366 days. Use RunAt for a later time",
+            _ when options.Delay > ClaimLimits.MaxDelay => "Delay cannot exceed 366 days. Use RunAt for a later time",
             _ when options.RunAt > ClaimLimits.MaxRunAt => "RunAt must be before the year 2200",
-            { RunAt: not null, Delay.Ticks: > 0 } => "Set Delay or RunAt, and not both",
+            { RunAt: not null, Delay.Ticks: > 0 } => "Set Delay or RunAt, but not both",
             { UniqueKey: null } and not { UniqueUntil: UniqueUntil.Expired, OnConflict: OnConflict.Keep } =>
                 "UniqueUntil and OnConflict require a UniqueKey",
             ({ UniqueUntil: UniqueUntil.Started } or { OnConflict: OnConflict.Replace }) and not { After: null, Batch: null } =>
                 "A job with After or Batch cannot use UniqueUntil.Started or OnConflict.Replace",
             { After: { } after } when GetClaimId(after).Length == 0 =>
-                $"After is '{after}', which is not a job id. Pass an EnqueueResult.Id",
-            { Batch: { } batch } when GetClaimId(batch.Id).Length == 0 => $"'{batch.Id}' is not a batch id. Get the batch from IJobBatches",
+                $"After is '{after}', which is not a job ID. Pass an EnqueueResult.Id",
+            { Batch: { } batch } when GetClaimId(batch.Id).Length == 0 => $"'{batch.Id}' is not a batch ID. Get the batch from IJobBatches",
             _ when !Enum.IsDefined(options.UniqueUntil) || !Enum.IsDefined(options.OnConflict) =>
                 "Use defined values for UniqueUntil and OnConflict",
             { Priority: < -ClaimLimits.MaxPriority or > ClaimLimits.MaxPriority } =>

@@ -15,7 +15,7 @@ public abstract class JobSink
     /// <summary>Gets the runner, for calls that wait or list.</summary>
     /// <exception cref="InvalidOperationException">This process is not a cluster node.</exception>
     internal virtual ClaimRunner Runner =>
-        throw new InvalidOperationException("To wait for jobs, to list them, or to read schedules, a program needs a running node.");
+        throw new InvalidOperationException("Waiting for jobs, listing jobs and reading schedules require a running cluster node.");
 
     /// <summary>Waits until the sink can deliver commands in call order.</summary>
     internal virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

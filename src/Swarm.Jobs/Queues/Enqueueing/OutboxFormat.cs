@@ -101,7 +101,7 @@ internal static class OutboxFormat
     private static ClaimCommand ParseId(string id) =>
         JobId.TryParse(id, out string? kind, out string? key)
             ? new ClaimCommand { Work = ClaimIds.OfWork(WorkKind.Job, kind), Key = key }
-            : throw new JsonException($"'{id}' is not a job id.");
+            : throw new JsonException($"'{id}' is not a job ID.");
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 }

@@ -20,14 +20,14 @@ internal static class HeaderCodec
         var message = new JobHeaders();
         foreach ((string name, string? value) in headers.OrderBy(static header => header.Key, StringComparer.Ordinal))
         {
-            message.Values[name] = value ?? throw new ArgumentException($"The header '{name}' is null. Leave it out.", nameof(headers));
+            message.Values[name] = value ?? throw new ArgumentException($"The header '{name}' is null. Omit it instead.", nameof(headers));
         }
 
         ByteString bytes = message.ToByteString();
         return bytes.Length <= ClaimLimits.MaxHeaderBytes
             ? bytes
             : throw new ArgumentException(
-                $"The headers have {bytes.Length} bytes, but the limit is {ClaimLimits.MaxHeaderBytes}. Put larger data into the job.",
+                $"The headers are {bytes.Length} bytes, but the limit is {ClaimLimits.MaxHeaderBytes}. Put larger data in the job.",
                 nameof(headers)
             );
     }

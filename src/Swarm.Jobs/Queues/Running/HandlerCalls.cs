@@ -16,7 +16,7 @@ internal sealed class HandlerCalls(HostedAttempt attempt, CancellationToken stop
         {
             if (_isClosed)
             {
-                throw new InvalidOperationException("The attempt is over. Middleware must await next before it returns.");
+                throw new InvalidOperationException("The attempt has already completed. Middleware must await next before it returns.");
             }
 
             _running.Add(done.Task);

@@ -14,7 +14,7 @@ internal sealed class JobTelemetry : IDisposable
 {
     private const string Send = "send";
     private const string Process = "process";
-    private const string Listener = "a listener of metrics or activities";
+    private const string Listener = "a metrics or activity listener";
 
     private static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
     private static readonly Meter Meter = new(SwarmTelemetry.Hosting);
@@ -26,23 +26,23 @@ internal sealed class JobTelemetry : IDisposable
     private static readonly Counter<long> Sent = Meter.CreateCounter<long>(
         "messaging.client.sent.messages",
         "{message}",
-        "Jobs that this host has tried to enqueue"
+        "Number of jobs that this host attempted to enqueue"
     );
     private static readonly Counter<long> Consumed = Meter.CreateCounter<long>(
         "messaging.client.consumed.messages",
         "{message}",
-        "Attempts of jobs that have ended on this host"
+        "Number of job attempts that finished on this host"
     );
     private static readonly Histogram<double> SendDuration = Meter.CreateHistogram(
         "messaging.client.operation.duration",
         "s",
-        "Time until a job is stored",
+        "Time taken to enqueue a job",
         advice: Durations
     );
     private static readonly Histogram<double> ProcessDuration = Meter.CreateHistogram(
         "messaging.process.duration",
         "s",
-        "Time of an attempt of a job",
+        "Duration of a job attempt",
         advice: Durations
     );
 

@@ -55,7 +55,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
         catch (Exception e) when (e is not ClaimLostException && run.Stop == StopReason.TimedOut)
         {
             var error = new TimeoutException(
-                $"the attempt has exceeded its timeout of {GoDuration.Format(options.Timeout.GetValueOrDefault())}",
+                $"the attempt exceeded its timeout of {GoDuration.Format(options.Timeout.GetValueOrDefault())}",
                 e
             );
             return await runner.ReportFailureAsync(run, () => Fail(run, error, runner.Logger, canRetry: true));
@@ -124,7 +124,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
             {
                 return middleware[index].HandleAsync(context, (next, nextToken) => CallAsync(index + 1, next, nextToken), token)
                     ?? throw new InvalidOperationException(
-                        $"{middleware[index].GetType().Name}.HandleAsync has returned null. Return the task of next."
+                        $"{middleware[index].GetType().Name}.HandleAsync returned null. Return the task from calling next."
                     );
             }
 
@@ -192,20 +192,20 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
 
         if (runner.IsStopping)
         {
-            return "during the stop of the host";
+            return "during host shutdown";
         }
 
         // A long-running job may notice a lost lock or failed call well after an outage, so the outage covers the rest of the attempt.
         bool isOfCluster = error is OperationCanceledException or SwarmException { Code: SwarmErrorCode.Unavailable };
         if (run.KeptUntil is not null || (run.HasSeenOutage && isOfCluster))
         {
-            return "during an outage of the cluster";
+            return "during a cluster outage";
         }
 
         HostLoad? load = runner.Host?.RefreshLoad();
         if (HasJustEnded(load?.LastPauseTimestamp))
         {
-            return "after a pause of the process";
+            return "after a process pause";
         }
 
         // Only timeouts are excused, so that a handler that starves the thread pool itself can still fail.

@@ -33,7 +33,7 @@ internal sealed class TypedJobWork<TJob>(
         if (data.Length > ClaimLimits.MaxArgumentBytes)
         {
             throw new ArgumentException(
-                $"The JSON of the job has {data.Length} bytes, but the limit is {ClaimLimits.MaxArgumentBytes}. "
+                $"The serialized job is {data.Length} bytes, but the limit is {ClaimLimits.MaxArgumentBytes}. "
                     + "Store larger data in your database, and pass its key.",
                 nameof(job)
             );
@@ -49,7 +49,7 @@ internal sealed class TypedJobWork<TJob>(
         if (typeof(TJob) == typeof(EmptyJob) && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
         {
             const string Message =
-                "This job has arguments, but this host has a schedule with the name of its kind. Give the schedule another name.";
+                "This job has arguments, but on this host its kind name belongs to a schedule. Rename the schedule.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 
@@ -57,7 +57,7 @@ internal sealed class TypedJobWork<TJob>(
         if (typeof(TJob) != typeof(EmptyJob) && job is { Planned: not null, Arguments.IsEmpty: true })
         {
             const string Message =
-                "This job is a run of a schedule, but this host has a job kind with its name. Give the schedule another name.";
+                "This job was enqueued by a schedule, but this host has a job kind with the same name. Rename the schedule.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 

@@ -43,7 +43,7 @@ internal sealed class DeclaredSchedules(IServiceProvider services)
             if (Interlocked.Add(ref _bytes, schedule.CalculateSize()) > ClaimLimits.MaxDeclaredScheduleBytes)
             {
                 throw new InvalidOperationException(
-                    $"The schedule '{entry.Id}' takes the declared schedules over their limit of "
+                    $"The schedule '{entry.Id}' pushes the declared schedules over their size limit of "
                         + $"{ClaimLimits.MaxDeclaredScheduleBytes} bytes. Pass smaller jobs, or use IJobSchedules.SetAsync."
                 );
             }

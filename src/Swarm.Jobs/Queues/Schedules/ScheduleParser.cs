@@ -65,9 +65,9 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
 
         string? error = options switch
         {
-            { MaxMisfires: < 1 or > ClaimLimits.MaxMisfires } => $"set MaxMisfires from 1 to {ClaimLimits.MaxMisfires}",
+            { MaxMisfires: < 1 or > ClaimLimits.MaxMisfires } => $"MaxMisfires must be between 1 and {ClaimLimits.MaxMisfires}",
             { Misfire: MisfirePolicy.RunAll, Overlap: OverlapPolicy.Replace } =>
-                "with RunAll, the misfires would replace each other. Use another Overlap",
+                "with RunAll, the misfires would replace each other. Use a different Overlap policy",
             { Partition: { } partition } when !ClaimIds.IsValidKey(partition) =>
                 $"use a Partition of 1 to {ClaimLimits.MaxKeyLength} characters, without control characters",
             _ when !Enum.IsDefined(options.Misfire) || !Enum.IsDefined(options.Overlap) => "use defined values for Misfire and Overlap",

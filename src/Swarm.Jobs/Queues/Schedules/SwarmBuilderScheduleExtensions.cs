@@ -158,7 +158,7 @@ public static class SwarmBuilderScheduleExtensions
     {
         if (GetRegistered<DeclaredSchedules.Entry>(builder).Any(other => other.Id.Equals(entry.Id, StringComparison.OrdinalIgnoreCase)))
         {
-            throw new ArgumentException($"The application already declares the schedule '{entry.Id}'. Use another id.");
+            throw new ArgumentException($"The application already declares the schedule '{entry.Id}'. Use a different ID.");
         }
 
         builder.Services.AddSingleton(entry);

@@ -28,7 +28,7 @@ public class ImageReferenceTests
     }
 
     [Theory]
-    [InlineData("Busybox", "lower case")]
+    [InlineData("Busybox", "must be lowercase")]
     [InlineData("a b", "repository name")]
     [InlineData("a//b", "repository name")]
     [InlineData("-a", "repository name")]

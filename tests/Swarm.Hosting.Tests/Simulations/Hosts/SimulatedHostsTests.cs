@@ -115,14 +115,14 @@ public sealed class SimulatedHostsTests
         Run(ThreeHosts, cause, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
 
     [Theory]
-    [InlineData(nameof(HostFaultKind.OutageBesideLongJob), "long jobs continue")]
-    [InlineData(nameof(HostFaultKind.FillQueue), "More memory raises the limit")]
+    [InlineData(nameof(HostFaultKind.OutageBesideLongJob), "long-running jobs are still running")]
+    [InlineData(nameof(HostFaultKind.FillQueue), "Adding memory raises the limit")]
     public void Jobs_KeepTheirRules_AndTheLogSaysWhatHappens(string kind, string line) =>
         Run(ThreeHosts, line, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
 
     [Fact]
     public void JobEndsItsProcess_OnHostsWithoutVolumes_ItFails_AndTheClusterStays() =>
-        Run(ThreeHostsWithoutVolumes, "3 processes have died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
+        Run(ThreeHostsWithoutVolumes, "3 processes died", new HostFault(HostFaultKind.PoisonJob, 0, Length: TimeSpan.FromSeconds(2)));
 
     [Theory]
     [InlineData(ThreeHosts, nameof(HostFaultKind.PoisonKey))]
@@ -149,7 +149,7 @@ public sealed class SimulatedHostsTests
     public void HostWithABlockedPoolIsCutOff_ItsTokensAreCancelledInTime() =>
         Run(
             ThreeHosts,
-            "after the cancellation of its token, so another host can now run it at the same time. The host is overloaded: work has been waiting",
+            "of being canceled, so another host may now run it concurrently. The host is overloaded: work has been waiting",
             new HostFault(HostFaultKind.BlockPool, 1, Length: TimeSpan.FromMinutes(1), Wait: TimeSpan.FromSeconds(5)),
             new HostFault(HostFaultKind.Isolate, 1, Wait: TimeSpan.FromMinutes(1))
         );

@@ -82,8 +82,8 @@ public sealed class LeaseRenewalTests
 
     [Theory]
     [InlineData("", "job/a", "incompatible with the leader")]
-    [InlineData("a/b", "job/a", "the id of a lease")]
-    [InlineData("x", "a", "the name of the work")]
+    [InlineData("a/b", "job/a", "a lease ID")]
+    [InlineData("x", "a", "the work name")]
     public void InvalidRequest_SaysWhatIsWrong(string id, string work, string words)
     {
         RpcException e = Assert.Throws<RpcException>(() => Send(1, Create(id, work)));

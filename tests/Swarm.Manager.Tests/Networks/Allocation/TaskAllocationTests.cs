@@ -184,7 +184,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         ClusterTask[] waiting = [.. _world.MustRun(web).Where(static t => t.ObservedState() == TaskState.New)];
         Assert.All(waiting, static t =>
         {
-            Assert.StartsWith("waiting for networks: network small has no free address", t.Status.Err, StringComparison.Ordinal);
+            Assert.StartsWith("waiting for networks: network small has no free addresses", t.Status.Err, StringComparison.Ordinal);
             Assert.Equal($"waiting for networks: {t.Status.Message}", t.Status.Err);
             Assert.Equal("net-small", PendingReason.SubjectOf(t));
             Assert.Equal(PendingReason.Networks, PendingReason.Of(t));

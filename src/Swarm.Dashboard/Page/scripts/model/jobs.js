@@ -44,7 +44,7 @@ export function splitError(error = '') {
 }
 
 /** Describes a cron expression: "At 03:30, Monday through Friday (Europe/Vienna)". */
-export function ruleText({ expression, timeZone, dialect }) {
+export function describeCron({ expression, timeZone, dialect }) {
   const rule = expression.trim();
   if (rule.startsWith('@every ')) return `Every ${rule.slice(7).trim().replace(/([a-z]+)/g, (unit) => ` ${unit === 'm' ? 'min' : unit} `).trim()}`;
   if (rule.startsWith('@every_')) return `Every ${rule.slice(7)}`;

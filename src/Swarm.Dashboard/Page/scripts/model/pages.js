@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Chooses tabs based on the features in use.
 
-const ofContainers = [['', 'Cluster', 'cluster'], ['stacks', 'Stacks', 'stacks'], ['services', 'Services', 'services'], ['nodes', 'Nodes', 'nodes']];
+const containerTabs = [['', 'Cluster', 'cluster'], ['stacks', 'Stacks', 'stacks'], ['services', 'Services', 'services'], ['nodes', 'Nodes', 'nodes']];
 const maxMainTabs = 4;
 
 /** Returns whether the cluster is an application: it has work, and runs neither containers nor processes. */
@@ -23,11 +23,11 @@ export function findTabs(cluster, features) {
   const objects = [['networks', 'Networks'], ['secrets', 'Secrets'], ['volumes', 'Volumes']];
   const sandboxes = features.sandboxes && ['sandboxes', 'Sandboxes'];
   if (!isApplication(cluster, features)) {
-    return { main: ofContainers, others: [(features.queues || features.keys) && ['work', 'Work'], sandboxes, ...objects, ['changes', 'Changes']].filter(Boolean) };
+    return { main: containerTabs, others: [(features.queues || features.keys) && ['work', 'Work'], sandboxes, ...objects, ['changes', 'Changes']].filter(Boolean) };
   }
   const hasServices = cluster.services.size > 0;
   const all = [
-    ...workTabs(features, ''), hasServices && ofContainers[2], sandboxes,
+    ...workTabs(features, ''), hasServices && containerTabs[2], sandboxes,
     ...objects.filter(([name]) => features[name]), hasServices && ['changes', 'Changes'],
   ].filter(Boolean);
   const count = Math.min(maxMainTabs, all.filter(([, , picture]) => picture).length);

@@ -33,14 +33,14 @@ export function taskState(task) {
 // A task inherits the restart count, which stops mattering after 10 minutes.
 const isHealthy = (task) => task.state === 'running' && Date.now() - new Date(task.since) >= healthyTime;
 
-const calmConditions = new Set(['running', 'completed', 'stopping']);
-const usualStartTime = 10_000;
+const normalConditions = new Set(['running', 'completed', 'stopping']);
+const normalStartTime = 10_000;
 
 /** Returns whether a slot needs an explanation. An update starts many tasks, each taking only a few seconds. */
-export const needsExplanation = (slot) => !calmConditions.has(slot.condition) && !startsAsUsual(slot);
+export const needsExplanation = (slot) => !normalConditions.has(slot.condition) && !isStartingNormally(slot);
 
-const startsAsUsual = (slot) => (slot.condition === 'waiting' || slot.condition === 'starting')
-  && slot.obstacles.length === 0 && !slot.advice && Date.now() - new Date(slot.since) < usualStartTime;
+const isStartingNormally = (slot) => (slot.condition === 'waiting' || slot.condition === 'starting')
+  && slot.obstacles.length === 0 && !slot.advice && Date.now() - new Date(slot.since) < normalStartTime;
 
 const day = 24 * 3_600_000;
 

@@ -93,7 +93,7 @@ export function sumUsage(cluster, objects) {
 }
 
 /** Groups items by key, in first-seen order. Items without a key get their own group. */
-export const groupEqual = (items, keyOf) => [...Map.groupBy(items, (item) => keyOf(item) || item).values()];
+export const groupByKey = (items, keyOf) => [...Map.groupBy(items, (item) => keyOf(item) || item).values()];
 
 /** Gets a chart's time range in milliseconds: a round duration covering all samples, up to a day. */
 export function chartTime(points, now) {

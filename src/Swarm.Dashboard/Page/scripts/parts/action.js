@@ -2,7 +2,7 @@
 // Confirmation dialog that previews the effects of a change.
 
 import { post } from '../api.js';
-import { pollAgain } from '../details.js';
+import { refetch } from '../details.js';
 import { h, render } from '../dom.js';
 import { changeList } from './changes.js';
 import { showMessage } from './toast.js';
@@ -66,7 +66,7 @@ async function confirm(action) {
   try {
     const result = await post('actions', { ...complete(action), version: action.preview.version });
     showMessage(result.message);
-    pollAgain();
+    refetch();
     if (action === current) document.getElementById('dialog').close();
   } catch (error) {
     if (number !== action.number) return;

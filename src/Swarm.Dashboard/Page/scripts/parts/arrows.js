@@ -4,7 +4,7 @@ const steps = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowD
 const sidewaysCost = 4;
 
 /** Moves focus between an element's links with the arrow keys, based on screen position. */
-export function moveByArrows(event) {
+export function handleArrowKeys(event) {
   const step = steps[event.key];
   if (!step || event.altKey || event.ctrlKey || event.metaKey || event.target.tagName !== 'A') return;
   const from = event.target.getBoundingClientRect();

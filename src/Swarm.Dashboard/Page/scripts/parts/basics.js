@@ -18,7 +18,7 @@ export const badge = (text, kind = '') => h('span', { class: `badge ${kind}` }, 
 export const when = (time) => time ? h('time', { datetime: time, title: dateTime(time) }, ago(time)) : null;
 
 /** Shows how long something has lasted. */
-export const lasting = (time) => time ? h('time', { datetime: time, title: dateTime(time) }, `for ${span(Date.now() - new Date(time))}`) : null;
+export const elapsedTime = (time) => time ? h('time', { datetime: time, title: dateTime(time) }, `for ${span(Date.now() - new Date(time))}`) : null;
 
 /** Shows name/value pairs, skipping empty values. */
 export const facts = (pairs) => h('dl', { class: 'facts' },
@@ -58,10 +58,10 @@ export const taskCount = (service) => h('span', { class: 'number nowrap' },
   h('span', { class: 'hidden-text' }, progressText(service)));
 
 /** Shows CPU usage for a node or service. `total` is the node's CPU count. */
-export const cpuUse = (usage, total) => usage && measure(usage.cpus, total, processors(usage.cpus), 'CPU');
+export const cpuUsage = (usage, total) => usage && measure(usage.cpus, total, processors(usage.cpus), 'CPU');
 
 /** Shows memory usage for a node or service. `total` is the node's memory. */
-export const memoryUse = (usage, total) => usage && measure(usage.memoryBytes, total, bytes(usage.memoryBytes), 'memory');
+export const memoryUsage = (usage, total) => usage && measure(usage.memoryBytes, total, bytes(usage.memoryBytes), 'memory');
 
 function measure(value, total, text, name) {
   if (!total) return h('span', { class: 'number nowrap' }, text);

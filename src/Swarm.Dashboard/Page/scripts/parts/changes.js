@@ -25,7 +25,7 @@ export const changeList = (changes) => h('dl', { class: 'changes' }, changes.map
 export const withoutRestart = (changes) => changes.filter((change) => change.name !== restartSetting);
 
 /** Shows a user action ("changed service web"), linking to the object if it still exists. */
-export function deed({ action, kind, objectId, name, changes }) {
+export function changeSummary({ action, kind, objectId, name, changes }) {
   const exists = app.cluster.services.has(objectId) || app.cluster.nodes.has(objectId);
   const verb = changes.length > 0 && withoutRestart(changes).length === 0 ? 'restarted' : actions[action] ?? action;
   const address = kind === 'service' ? to('services', objectId, 'history') : to('nodes', objectId);

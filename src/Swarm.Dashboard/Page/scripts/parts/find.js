@@ -11,7 +11,7 @@ import { refresh } from '../refresh.js';
 import { to, withQuery } from '../router.js';
 
 const maxResults = 12;
-const minWords = 2;
+const minQueryLength = 2;
 
 // A job id has a kind of up to 63 characters, a colon, and a key of up to 256.
 const maxText = 320;
@@ -22,9 +22,9 @@ const typingDelay = 250;
 const view = { text: '', sent: '', timer: 0, searches: 0, selected: 0, isOpen: false, opensFirst: false };
 
 /** Renders the search box and results. */
-export function findField() {
+export function searchBox() {
   const words = view.text.trim().toLowerCase();
-  const remote = view.isOpen ? findOnLeader() : { results: [] };
+  const remote = view.isOpen ? searchLeader() : { results: [] };
   const results = view.isOpen ? [...remote.results.filter(isExact), ...find(words), ...remote.results.filter((result) => !isExact(result))].slice(0, maxResults) : [];
   const selected = Math.min(view.selected, results.length - 1);
   const open = (result) => {
@@ -50,7 +50,7 @@ export function findField() {
         if (step && results.length > 0) {
           event.preventDefault();
           change({ selected: (selected + step + results.length) % results.length });
-        } else if (event.key === 'Enter' && selected <= 0 && findOnLeader().isWaiting) {
+        } else if (event.key === 'Enter' && selected <= 0 && searchLeader().isWaiting) {
           change({ opensFirst: true });
         } else if (event.key === 'Enter' && results[selected]) {
           open(results[selected]);
@@ -65,7 +65,7 @@ export function findField() {
       // Keep focus in the box until the click fires.
       onpointerdown: (event) => event.preventDefault(), onclick: () => open(result),
     }, h('bdi', null, result.name), h('span', { class: 'muted small' }, result.kind)))),
-    h('p', { class: 'nothing', role: 'status', hidden: !view.isOpen || words.length < minWords || results.length > 0 },
+    h('p', { class: 'nothing', role: 'status', hidden: !view.isOpen || words.length < minQueryLength || results.length > 0 },
       remote.isWaiting ? 'Searching…' : remote.error ? `Could not search jobs, keys and schedules: ${remote.error.message}` : 'No results.'));
 }
 
@@ -79,7 +79,7 @@ export function listenForSlash() {
 }
 
 function find(words) {
-  if (words.length < minWords) return [];
+  if (words.length < minQueryLength) return [];
   const { cluster } = app;
   const matches = (type, kind, objects, name) => [...objects.values()]
     .map((object) => ({ address: to(type, object.id), kind, id: object.id, name: name(object) }))
@@ -100,7 +100,7 @@ const hasWork = () => app.features.queues || app.features.keys;
 
 const isExact = (result) => result.name === view.sent;
 
-function findOnLeader() {
+function searchLeader() {
   const text = view.text.trim();
   if (!hasWork() || text === '') return { results: [] };
   if (app.cluster.problem) return { results: [], error: new Error('the cluster has no leader.') };

@@ -4,7 +4,7 @@
 import { app } from '../app.js';
 import { h } from '../dom.js';
 import { ago, dateTime, duration, moment, number, until } from '../format.js';
-import { nameOf, outcomeOf, ranges, ruleText, splitError } from '../model/jobs.js';
+import { nameOf, outcomeOf, ranges, describeCron, splitError } from '../model/jobs.js';
 import { route, to, withQuery } from '../router.js';
 import { actionButton } from './action.js';
 import { empty, stateOf, when } from './basics.js';
@@ -33,7 +33,7 @@ export const timeOf = (time) => time
 export const future = (time) => time && h('time', { class: 'nowrap', datetime: time, title: dateTime(time) }, new Date(time) > Date.now() ? until(time) : 'now');
 
 /** Defines a numeric column. */
-export const amount = (title, name, address) => ({
+export const numberColumn = (title, name, address) => ({
   title, number: true, descending: true, sort: (row) => row[name] ?? 0,
   cell: (row) => address && row[name] ? h('a', { href: address(row), 'aria-label': `${title}: ${number(row[name])}` }, number(row[name])) : number(row[name] ?? 0),
 });
@@ -97,7 +97,7 @@ export const runOf = (run) => run ? h('span', { class: 'run' },
 export const scheduleTable = (schedules, { isBrief } = {}) => table('schedules', 'Schedules', [
   { title: 'Schedule', cell: ({ id }) => h('a', { href: to('schedules', id) }, foreign(id)) },
   !isBrief && { title: 'Kind', cell: ({ work }) => workLink(work) },
-  !isBrief && { title: 'Recurrence', cell: (row) => h('span', { title: row.expression }, ruleText(row)) },
+  !isBrief && { title: 'Recurrence', cell: (row) => h('span', { title: row.expression }, describeCron(row)) },
   { title: 'Next run', cell: (row) => row.isPaused ? stateOf({ kind: 'idle', text: 'paused' }) : (row.neverFires && 'Never') || (isBrief ? future : timeOf)(row.next) },
   { title: 'Last run', cell: ({ runs, problem }) => [runOf(runs[0]), problem && !isBrief && h('p', { class: 'error small' }, foreign(problem))] },
 ].filter(Boolean), schedules);

@@ -7,7 +7,7 @@ import { clock, count, dateTime } from '../format.js';
 import { plain } from '../model/ansi.js';
 import { LogLines } from '../model/logLines.js';
 import { whileVisible } from '../visible.js';
-import { lineText, sourceColour } from './logLine.js';
+import { lineText, sourceColor } from './logLine.js';
 
 const maxLines = 5_000;
 const bottomTolerance = 30;
@@ -37,7 +37,7 @@ class Log {
   #frame = 0;
   #retry = 0;
   #closeStream = null;
-  #unfollow = null;
+  #stopWatching = null;
 
   constructor(element, query) {
     this.toolbar = document.createElement('div');
@@ -49,11 +49,11 @@ class Log {
     this.list.setAttribute('aria-label', 'Task output');
     element.append(this.toolbar, this.list);
     this.query = query;
-    this.#unfollow = whileVisible(() => this.#closeStream || this.#connect(), () => this.#disconnect(), hiddenLimit);
+    this.#stopWatching = whileVisible(() => this.#closeStream || this.#connect(), () => this.#disconnect(), hiddenLimit);
   }
 
   close = () => {
-    this.#unfollow();
+    this.#stopWatching();
     this.#disconnect();
     cancelAnimationFrame(this.#frame);
   };
@@ -140,7 +140,7 @@ class Log {
     element.hidden = words !== '' && !`${line.name} ${line.node} ${line.plain}`.toLowerCase().includes(words);
     render(element,
       h('time', { title: line.time && dateTime(line.time) }, line.time ? clock(line.time) : ''),
-      h('a', { class: 'source', tabindex: '-1', href: `#/tasks/${line.task}`, title: `${line.name} on ${line.node}`, style: sourceColour(line.name) },
+      h('a', { class: 'source', tabindex: '-1', href: `#/tasks/${line.task}`, title: `${line.name} on ${line.node}`, style: sourceColor(line.name) },
         `${line.name} ${line.node}`),
       h('span', { class: 'text' }, lineText(line, words)));
   }

@@ -2,7 +2,7 @@
 import { h } from '../dom.js';
 import { split } from '../model/ansi.js';
 
-const colours = new Map();
+const colors = new Map();
 
 /** Shows a line's text. With a filter, match highlights replace the program's colors. */
 export function lineText(line, words) {
@@ -19,14 +19,14 @@ export function lineText(line, words) {
 }
 
 /** Derives a stable color from a task's name. All colors have equal contrast against the background. */
-export function sourceColour(name) {
-  let style = colours.get(name);
+export function sourceColor(name) {
+  let style = colors.get(name);
   if (!style) {
     let hash = 0;
     for (const character of name) hash = (hash * 31 + character.codePointAt(0)) >>> 0;
     const hue = hash * 137.5 % 360;
     style = { '--source': `light-dark(oklch(0.46 0.11 ${hue}), oklch(0.8 0.1 ${hue}))` };
-    colours.set(name, style);
+    colors.set(name, style);
   }
   return style;
 }

@@ -8,7 +8,7 @@ import { ago, bytes, count, dateTime, percent, processors, span, until } from '.
 import { chartTime, healthOf, splitAtGaps, sumUsage } from '../model/summary.js';
 import { to } from '../router.js';
 import { loaded, panel, progressBar, stateOf, when } from './basics.js';
-import { deed } from './changes.js';
+import { changeSummary } from './changes.js';
 
 const day = 24 * 3_600_000;
 const step = 5 * 60_000;
@@ -106,21 +106,21 @@ export const hostList = (hosts) => items(hosts, (host) => host.kind === 'http'
 function certificate({ kind, name, expiresAt, problem }) {
   const left = new Date(expiresAt) - Date.now();
   const text = !expiresAt ? 'no certificate' : left < 0 ? 'expired' : `expires ${until(expiresAt)}`;
-  const needsUser = left < warningTime && (kind === 'root' || kind === 'client');
+  const needsRenewal = left < warningTime && (kind === 'root' || kind === 'client');
   return [
     h('span', { title: kind === 'node' ? `The certificate for ${name} expires first.` : null }, owners[kind](name)),
-    left < 0 || problem || needsUser || !expiresAt ? stateOf({ kind: left < 0 ? 'bad' : 'busy', text })
+    left < 0 || problem || needsRenewal || !expiresAt ? stateOf({ kind: left < 0 ? 'bad' : 'busy', text })
       : h('time', { class: 'muted', datetime: expiresAt, title: dateTime(expiresAt) }, text),
     problem && h('p', { class: 'muted small' }, problem),
   ];
 }
 
 function nextRuns({ batchJobs }) {
-  const ofServices = batchJobs.filter(exists).map((row) => ({ ...row, link: serviceLink(row.service) }));
-  const ofApplications = (app.features.schedules && fromLeader('report').data?.nextSchedules || []).map((schedule) => ({
+  const batchJobRuns = batchJobs.filter(exists).map((row) => ({ ...row, link: serviceLink(row.service) }));
+  const scheduleRuns = (app.features.schedules && fromLeader('report').data?.nextSchedules || []).map((schedule) => ({
     link: h('a', { href: to('schedules', schedule.id) }, schedule.id), at: !schedule.isPaused && schedule.next, schedule: schedule.expression, problem: schedule.problem,
   }));
-  return [...ofServices, ...ofApplications].sort((a, b) => !a.problem - !b.problem || !a.at - !b.at || new Date(a.at ?? 0) - new Date(b.at ?? 0));
+  return [...batchJobRuns, ...scheduleRuns].sort((a, b) => !a.problem - !b.problem || !a.at - !b.at || new Date(a.at ?? 0) - new Date(b.at ?? 0));
 }
 
 const run = ({ link, at, schedule, problem, history = [] }) => [
@@ -137,7 +137,7 @@ const scaling = ({ service, rule, problem, decisions: [last] }) => [
   h('p', { class: 'muted small' }, problem ?? last?.reason ?? rule),
 ];
 
-const change = (row) => [h('span', null, h('strong', null, row.author), ' ', deed(row)), h('span', { class: 'muted' }, when(row.at))];
+const change = (row) => [h('span', null, h('strong', null, row.author), ' ', changeSummary(row)), h('span', { class: 'muted' }, when(row.at))];
 
 const serviceLink = (id) => h('a', { href: to('services', id) }, app.cluster.services.get(id).name);
 

@@ -6,7 +6,7 @@ import { h } from '../dom.js';
 import { bytes, byName, count, percent, processors, span } from '../format.js';
 import { nodeState, taskState } from '../model/states.js';
 import { go, to } from '../router.js';
-import { moveByArrows } from './arrows.js';
+import { handleArrowKeys } from './arrows.js';
 import { badge, meter } from './basics.js';
 import { hideTip, showTip } from './tip.js';
 
@@ -32,7 +32,7 @@ export function picture(cluster, nodes) {
     onpointerover: (event) => point(cluster, event),
     onpointerleave: hideTip,
     onclick: (event) => open(event),
-    onkeydown: moveByArrows,
+    onkeydown: handleArrowKeys,
   },
   waiting.length > 0 && h('section', { class: 'node waiting', key: 'waiting' },
     h('header', null, h('strong', null, 'Unassigned'), badge(String(waiting.length), 'busy')),

@@ -3,31 +3,31 @@
 
 import { h } from '../dom.js';
 import { count } from '../format.js';
-import { groupEqual } from '../model/summary.js';
+import { groupByKey } from '../model/summary.js';
 import { to } from '../router.js';
-import { lasting, names, when } from './basics.js';
+import { elapsedTime, names, when } from './basics.js';
 
 const maxItems = 10;
 const maxSlots = 20;
 
 /** Explains one slot. */
-export const slotStory = (slot) => h('li', { key: slot.name },
-  h('p', null, h('a', { href: to('tasks', slot.task) }, slot.name), ` ${slot.summary}`, slot.since && [' (', lasting(slot.since), ')'], '.'),
+export const explainSlot = (slot) => h('li', { key: slot.name },
+  h('p', null, h('a', { href: to('tasks', slot.task) }, slot.name), ` ${slot.summary}`, slot.since && [' (', elapsedTime(slot.since), ')'], '.'),
   obstacles(slot.obstacles),
   attempts(slot.attempts),
   advice(slot.advice));
 
 /** Explains several slots, grouping those waiting for the same reasons. */
-export function slotStories(slots) {
-  const groups = groupEqual(slots, (slot) =>
+export function explainSlots(slots) {
+  const groups = groupByKey(slots, (slot) =>
     slot.condition === 'waiting' && slot.attempts.length === 0 && JSON.stringify([slot.summary, slot.obstacles, slot.advice]));
   return [
-    groups.slice(0, maxSlots).map((group) => group.length === 1 ? slotStory(group[0]) : commonStory(group)),
+    groups.slice(0, maxSlots).map((group) => group.length === 1 ? explainSlot(group[0]) : explainSlotGroup(group)),
     groups.length > maxSlots && h('li', { class: 'muted', key: '' }, count(groups.slice(maxSlots).flat().length, 'other task')),
   ];
 }
 
-const commonStory = (slots) => h('li', { key: slots[0].name },
+const explainSlotGroup = (slots) => h('li', { key: slots[0].name },
   h('p', null, names(slots, 'task', (slot) => to('tasks', slot.task)), `: each ${slots[0].summary}.`),
   obstacles(slots[0].obstacles),
   advice(slots[0].advice));

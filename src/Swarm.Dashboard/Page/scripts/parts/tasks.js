@@ -3,9 +3,9 @@ import { app } from '../app.js';
 import { h } from '../dom.js';
 import { byName, count } from '../format.js';
 import { taskState } from '../model/states.js';
-import { groupEqual, severityOf } from '../model/summary.js';
+import { groupByKey, severityOf } from '../model/summary.js';
 import { to } from '../router.js';
-import { cpuUse, empty, memoryUse, stateOf, when } from './basics.js';
+import { cpuUsage, empty, memoryUsage, stateOf, when } from './basics.js';
 import { table } from './table.js';
 
 /**
@@ -40,14 +40,14 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
       cell: (task) => nodeOf(task) ? h('a', { href: to('nodes', task.node) }, nodeOf(task).name) : h('span', { class: 'muted' }, 'unassigned'),
     },
     { title: 'Since', sort: (task) => -new Date(task.since ?? 0), cell: (task) => when(task.since) },
-    usage && { title: 'CPU', number: true, descending: true, sort: (task) => usage.get(task.id)?.cpus ?? 0, cell: (task) => cpuUse(usage.get(task.id)) },
+    usage && { title: 'CPU', number: true, descending: true, sort: (task) => usage.get(task.id)?.cpus ?? 0, cell: (task) => cpuUsage(usage.get(task.id)) },
     usage && {
-      title: 'Memory', number: true, descending: true, sort: (task) => usage.get(task.id)?.memoryBytes ?? 0, cell: (task) => memoryUse(usage.get(task.id)),
+      title: 'Memory', number: true, descending: true, sort: (task) => usage.get(task.id)?.memoryBytes ?? 0, cell: (task) => memoryUsage(usage.get(task.id)),
     },
   ].filter(Boolean);
   const ordered = tasks.map((task) => [app.cluster.nameOf(task), task]).sort(([a], [b]) => byName(a, b)).map(([, task]) => task);
   // Tasks waiting for a node for the same reason share a row.
-  const rows = groupEqual(ordered, (task) => !task.node && task.reason && `${task.service} ${task.state} ${task.reason}`)
+  const rows = groupByKey(ordered, (task) => !task.node && task.reason && `${task.service} ${task.state} ${task.reason}`)
     .map(([first, ...others]) => ({ ...first, others: others.length }));
   return table(name, 'Tasks', columns, rows);
 }

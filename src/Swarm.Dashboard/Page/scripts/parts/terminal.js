@@ -21,7 +21,7 @@ class Shell {
   #socket = null;
   #observer = null;
   #isClosed = false;
-  #isEnding = false;
+  #isClosing = false;
 
   constructor(element, task) {
     this.task = task;
@@ -62,7 +62,7 @@ class Shell {
     const socket = this.#socket = openSocket(
       `tasks/${encodeURIComponent(this.task)}/shell?columns=${terminal.cols}&rows=${terminal.rows}`);
     let end = null;
-    this.#isEnding = false;
+    this.#isClosing = false;
     socket.binaryType = 'arraybuffer';
     socket.onopen = () => {
       this.#draw('Connected', false);
@@ -73,7 +73,7 @@ class Shell {
       else terminal.write(new Uint8Array(data));
     };
     socket.onclose = () => {
-      if (!this.#isClosed) this.#draw(this.#isEnding ? 'Shell closed.' : describe(end), true);
+      if (!this.#isClosed) this.#draw(this.#isClosing ? 'Shell closed.' : describe(end), true);
     };
     this.#draw('Connecting…', false);
   }
@@ -108,7 +108,7 @@ class Shell {
       this.#connect();
     };
     const end = () => {
-      this.#isEnding = true;
+      this.#isClosing = true;
       this.#socket?.close();
     };
     render(this.toolbar,

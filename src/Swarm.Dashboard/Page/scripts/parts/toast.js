@@ -2,7 +2,7 @@
 import { h, render } from '../dom.js';
 import { icon } from './icons.js';
 
-const shownFor = 8_000;
+const displayTime = 8_000;
 const messages = [];
 let last = 0;
 
@@ -11,7 +11,7 @@ export function showMessage(text, isError = false) {
   const message = { id: ++last, text, isError };
   messages.push(message);
   draw();
-  if (!isError) setTimeout(() => close(message), shownFor);
+  if (!isError) setTimeout(() => close(message), displayTime);
 }
 
 function close(message) {

@@ -5,7 +5,7 @@ import { polled } from '../details.js';
 import { h } from '../dom.js';
 import { count } from '../format.js';
 import { empty, heading, loaded, when } from '../parts/basics.js';
-import { changeList, deed, withoutRestart } from '../parts/changes.js';
+import { changeList, changeSummary, withoutRestart } from '../parts/changes.js';
 import { table } from '../parts/table.js';
 import { refresh } from '../refresh.js';
 
@@ -13,7 +13,7 @@ const maxSettings = 4;
 let filter = '';
 
 const columns = [
-  { title: 'Change', sort: (change) => change.name, cell: (change) => h('span', null, deed(change)) },
+  { title: 'Change', sort: (change) => change.name, cell: (change) => h('span', null, changeSummary(change)) },
   { title: 'Settings', cell: (change) => change.summary ?? settings(withoutRestart(change.changes)) },
   { title: 'By', sort: (change) => change.author, cell: (change) => change.author },
   { title: 'When', sort: (change) => -new Date(change.at), cell: (change) => h('span', { class: 'nowrap' }, when(change.at)) },

@@ -10,7 +10,7 @@ import { severityOf } from '../model/summary.js';
 import { claimActions, workState } from '../model/work.js';
 import { actionButton } from '../parts/action.js';
 import { badge, empty, heading, loaded, stateOf, when } from '../parts/basics.js';
-import { amount, errorOf, foreign, future, hostLink, pager, section, workLink } from '../parts/jobs.js';
+import { numberColumn, errorOf, foreign, future, hostLink, pager, section, workLink } from '../parts/jobs.js';
 import { table } from '../parts/table.js';
 import { go, to } from '../router.js';
 import { missing } from './missing.js';
@@ -42,7 +42,7 @@ export function keyTable(all, limit) {
     { title: 'Name', sort: (work) => work.name, cell: (work) => foreign(workLink(work.id)) },
     { title: 'Kind', sort: (work) => work.kind, cell: (work) => kinds[work.kind].title },
     { title: 'State', sort: (work) => severityOf(workState(work)), cell: (work) => stateOf(workState(work)) },
-    !limit && amount('Hosts', 'hosts'), amount('Waiting', 'waiting'), amount('Running', 'running'),
+    !limit && numberColumn('Hosts', 'hosts'), numberColumn('Waiting', 'waiting'), numberColumn('Running', 'running'),
   ].filter(Boolean), rows.slice(0, limit));
 }
 
@@ -99,7 +99,7 @@ function claimPanel(work, state, claims, total) {
       { title: 'Since', cell: (claim) => [when(claim.since), claim.isStopping && [' ', badge('stopping')]] },
       has('waitsFor') && { title: 'Waiting for', cell: ({ waitsFor }) => waitsFor },
       has('notBefore') && { title: 'Next attempt', cell: (claim) => future(claim.notBefore) },
-      has('failures') && amount('Failures', 'failures'),
+      has('failures') && numberColumn('Failures', 'failures'),
       has('error') && { title: 'Error', cell: ({ error }) => errorOf(error) },
       app.access.canChange && { title: 'Actions', cell: actions },
     ].filter(Boolean), claims));

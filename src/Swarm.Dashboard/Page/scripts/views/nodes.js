@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { h } from '../dom.js';
 import { byName, bytes, count, number, processors } from '../format.js';
 import { nodeState } from '../model/states.js';
-import { badge, cpuUse, heading, memoryUse, stateOf } from '../parts/basics.js';
+import { badge, cpuUsage, heading, memoryUsage, stateOf } from '../parts/basics.js';
 import { table } from '../parts/table.js';
 import { to } from '../router.js';
 
@@ -19,12 +19,12 @@ const columns = [
     title: 'CPU', descending: true,
     sort: (node) => (app.cluster.usageOf(node.id)?.cpus ?? 0) / (node.cpus || 1),
     cell: (node) => node.state === 'ready'
-      && (cpuUse(app.cluster.usageOf(node.id), node.cpus) ?? (node.cpus > 0 && h('span', { class: 'muted' }, processors(node.cpus)))),
+      && (cpuUsage(app.cluster.usageOf(node.id), node.cpus) ?? (node.cpus > 0 && h('span', { class: 'muted' }, processors(node.cpus)))),
   },
   {
     title: 'Memory', descending: true,
     sort: (node) => (app.cluster.usageOf(node.id)?.memoryBytes ?? 0) / (node.memoryBytes || 1),
-    cell: (node) => node.state === 'ready' && (memoryUse(app.cluster.usageOf(node.id), node.memoryBytes)
+    cell: (node) => node.state === 'ready' && (memoryUsage(app.cluster.usageOf(node.id), node.memoryBytes)
       ?? (node.memoryBytes > 0 && h('span', { class: 'muted' }, bytes(node.memoryBytes)))),
   },
   { title: 'Address', sort: (node) => node.address ?? '', cell: (node) => node.address },

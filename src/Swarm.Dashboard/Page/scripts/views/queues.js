@@ -13,7 +13,7 @@ import { badge, empty, heading, loaded, meter, stateOf, subtabs } from '../parts
 import { charts } from '../parts/charts.js';
 import { filters } from '../parts/filters.js';
 import {
-  amount, causeTable, errorOf, foreign, jobLink, pager, rangeLinks, rangeOf, scheduleTable, section, timeOf, workLink,
+  numberColumn, causeTable, errorOf, foreign, jobLink, pager, rangeLinks, rangeOf, scheduleTable, section, timeOf, workLink,
 } from '../parts/jobs.js';
 import { table } from '../parts/table.js';
 import { refresh } from '../refresh.js';
@@ -48,7 +48,7 @@ export function kindTable(kinds) {
   const meanDuration = ({ total }) => total?.attempts ? (total.durationMs ?? 0) / total.attempts : -1;
   const succeeded = ({ id, total, report }) => total && h('a', { href: to('work', id, 'succeeded'), 'aria-label': `Succeeded: ${number(total.succeeded ?? 0)}` },
     new Date(total.at) > new Date(report.from) && 'at least ', number(total.succeeded ?? 0));
-  const open = (title, name) => amount(title, name, ({ id }) => to('work', id, name));
+  const open = (title, name) => numberColumn(title, name, ({ id }) => to('work', id, name));
   return table('kinds', 'Job kinds', [
     { title: 'Kind', sort: (kind) => kind.name, cell: (kind) => workLink(kind.id) },
     { title: 'Queue', sort: (kind) => kind.queue ?? '', cell: (kind) => kind.queue },
@@ -75,7 +75,7 @@ function queueTable(all) {
   return table('queues', 'Queues', [
     { title: 'Queue', sort: (queue) => queue.id, cell: (queue) => queue.id },
     { title: 'State', cell: (queue) => stateOf(queue.isPaused ? { kind: 'idle', text: 'paused' } : { kind: 'good', text: 'active' }) },
-    amount('Kinds', 'kinds'), amount('Waiting', 'waiting'), amount('Running', 'running'),
+    numberColumn('Kinds', 'kinds'), numberColumn('Waiting', 'waiting'), numberColumn('Running', 'running'),
     app.access.canChange && { title: 'Actions', cell: toggle },
   ].filter(Boolean), queues);
 }

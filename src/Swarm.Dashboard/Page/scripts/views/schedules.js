@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { fromLeader } from '../details.js';
 import { h } from '../dom.js';
 import { count, duration } from '../format.js';
-import { outcomeOf, ruleText } from '../model/jobs.js';
+import { outcomeOf, describeCron } from '../model/jobs.js';
 import { actionButton } from '../parts/action.js';
 import { empty, facts, heading, loaded, stateOf } from '../parts/basics.js';
 import { filters } from '../parts/filters.js';
@@ -40,7 +40,7 @@ export function scheduleView([id]) {
   return {
     title: id,
     section: 'schedules',
-    content: [heading({ path, title: foreign(id), words: schedule && `${ruleText(schedule)}. ${zone}`, actions }), loaded(known, parts)],
+    content: [heading({ path, title: foreign(id), words: schedule && `${describeCron(schedule)}. ${zone}`, actions }), loaded(known, parts)],
   };
 }
 

@@ -10,7 +10,7 @@ import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, whe
 import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
 import { hostList } from '../parts/overview.js';
-import { advice, attempts, obstacles, slotStories } from '../parts/stories.js';
+import { advice, attempts, obstacles, explainSlots } from '../parts/stories.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
 import { to } from '../router.js';
@@ -110,7 +110,7 @@ function problems(data, error) {
   if (slots.length === 0 && !data?.missingNodes.length) return null;
   return h('section', { class: 'panel', key: 'problems' },
     h('header', null, h('h2', null, 'Why tasks are not running')),
-    h('ul', { class: 'story' }, slotStories(slots),
+    h('ul', { class: 'story' }, explainSlots(slots),
       data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'The service has no task on these nodes:'), obstacles(data.missingNodes))));
 }
 

@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { h } from '../dom.js';
 import { byName, count } from '../format.js';
 import { healthOf } from '../model/summary.js';
-import { addresses, badge, cpuUse, empty, heading, memoryUse, progressBar, stateOf, taskCount } from '../parts/basics.js';
+import { addresses, badge, cpuUsage, empty, heading, memoryUsage, progressBar, stateOf, taskCount } from '../parts/basics.js';
 import { table } from '../parts/table.js';
 import { refresh } from '../refresh.js';
 import { to } from '../router.js';
@@ -27,11 +27,11 @@ const columns = [
   { title: 'Hosts and ports', cell: (service) => addresses([service]) },
   {
     title: 'CPU', number: true, descending: true,
-    sort: (service) => app.cluster.usageOf(service.id)?.cpus ?? 0, cell: (service) => cpuUse(app.cluster.usageOf(service.id)),
+    sort: (service) => app.cluster.usageOf(service.id)?.cpus ?? 0, cell: (service) => cpuUsage(app.cluster.usageOf(service.id)),
   },
   {
     title: 'Memory', number: true, descending: true,
-    sort: (service) => app.cluster.usageOf(service.id)?.memoryBytes ?? 0, cell: (service) => memoryUse(app.cluster.usageOf(service.id)),
+    sort: (service) => app.cluster.usageOf(service.id)?.memoryBytes ?? 0, cell: (service) => memoryUsage(app.cluster.usageOf(service.id)),
   },
 ];
 

@@ -7,7 +7,7 @@ import { h } from '../dom.js';
 import { count, number } from '../format.js';
 import { progressText } from '../model/states.js';
 import { findStacks, severityOf } from '../model/summary.js';
-import { addresses, cpuUse, empty, heading, loaded, memoryUse, panel, progressBar, stateOf, subtabs, taskCount } from '../parts/basics.js';
+import { addresses, cpuUsage, empty, heading, loaded, memoryUsage, panel, progressBar, stateOf, subtabs, taskCount } from '../parts/basics.js';
 import { table } from '../parts/table.js';
 import { to } from '../router.js';
 import { changeTable } from './changes.js';
@@ -25,8 +25,8 @@ const columns = [
   },
   { title: 'Hosts and ports', cell: (stack) => addresses(stack.services) },
   { title: 'Services', number: true, descending: true, sort: (stack) => stack.services.length, cell: (stack) => number(stack.services.length) },
-  { title: 'CPU', number: true, descending: true, sort: (stack) => stack.usage?.cpus ?? 0, cell: (stack) => cpuUse(stack.usage) },
-  { title: 'Memory', number: true, descending: true, sort: (stack) => stack.usage?.memoryBytes ?? 0, cell: (stack) => memoryUse(stack.usage) },
+  { title: 'CPU', number: true, descending: true, sort: (stack) => stack.usage?.cpus ?? 0, cell: (stack) => cpuUsage(stack.usage) },
+  { title: 'Memory', number: true, descending: true, sort: (stack) => stack.usage?.memoryBytes ?? 0, cell: (stack) => memoryUsage(stack.usage) },
 ];
 
 /** Renders the stack list. */

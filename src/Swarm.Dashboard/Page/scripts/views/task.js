@@ -3,9 +3,9 @@ import { app } from '../app.js';
 import { details } from '../details.js';
 import { h } from '../dom.js';
 import { taskState } from '../model/states.js';
-import { empty, facts, heading, lasting, panel, stateOf, subtabs } from '../parts/basics.js';
+import { empty, facts, heading, elapsedTime, panel, stateOf, subtabs } from '../parts/basics.js';
 import { logPanel } from '../parts/log.js';
-import { slotStory } from '../parts/stories.js';
+import { explainSlot } from '../parts/stories.js';
 import { shellPanel } from '../parts/terminal.js';
 import { to, withQuery } from '../router.js';
 
@@ -23,7 +23,7 @@ export function taskView([id, tab = '']) {
       heading({
         path: service ? { title: service.name, address: to('services', service.id) } : { title: 'Cluster', address: '#/' },
         title: name,
-        words: task ? [stateOf(taskState(task)), task.since && [' ', h('span', { class: 'muted' }, lasting(task.since))]]
+        words: task ? [stateOf(taskState(task)), task.since && [' ', h('span', { class: 'muted' }, elapsedTime(task.since))]]
           : 'This task is no longer running.',
       }),
       subtabs('Task sections', ['tasks', id], tab, [['', 'Overview'], ['logs', 'Logs'], app.access.canChange && isRunning && ['shell', 'Shell']]),
@@ -39,12 +39,12 @@ function overview(id, task, service, { data, error }) {
   const node = app.cluster.nodes.get(task?.node);
   return h('div', { class: 'columns' },
     panel('What happened', error ? h('p', { class: 'error' }, error.message)
-      : data ? h('ul', { class: 'story' }, slotStory(data)) : empty('Loading…')),
+      : data ? h('ul', { class: 'story' }, explainSlot(data)) : empty('Loading…')),
     panel('Task', facts([
       ['Service', service && h('a', { href: to('services', service.id) }, service.name)],
       ['Kind', ['run', 'sandbox'].includes(task?.kind) ? h('a', { href: withQuery(to('sandboxes'), { filter: id }) }, task.kind) : task?.kind],
       ['Node', node && h('a', { href: to('nodes', node.id) }, node.name)],
-      ['Runs', service && h('span', { class: 'mono' }, service.work)],
+      ['Workload', service && h('span', { class: 'mono' }, service.work)],
       ['Restarts', task?.restarts > 0 && `${task.restarts} in a row`],
       ['ID', h('span', { class: 'mono' }, id)],
     ])));

@@ -3,7 +3,7 @@ import { app } from '../app.js';
 import { h } from '../dom.js';
 import { findTabs } from '../model/pages.js';
 import { badge, subtabs } from '../parts/basics.js';
-import { findField } from '../parts/find.js';
+import { searchBox } from '../parts/find.js';
 import { icon, logo } from '../parts/icons.js';
 import { refresh } from '../refresh.js';
 import { removeSession } from '../session.js';
@@ -26,7 +26,7 @@ export function topView(page, isReady) {
       key: 'more', class: 'narrow', href: `#/${others[0][0]}`, 'aria-current': others.some(([name]) => name === page) ? 'true' : null,
     }, icon('events'), 'More')),
     h('div', { class: 'right' },
-      findField(),
+      searchBox(),
       !app.access.canChange && app.access.isKnown && badge('read-only'),
       connection(),
       app.access.canSignOut && h('button', { type: 'button', class: 'plain', key: 'sign-out', onclick: signOut }, 'Sign out'),
