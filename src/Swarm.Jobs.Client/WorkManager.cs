@@ -163,7 +163,7 @@ internal sealed class WorkManager(SwarmClient client) : IWorkManager
         ArgumentNullException.ThrowIfNull(key);
         if (work.Kind == WorkKind.Lock)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "locks do not have this action. You can revoke a lock that is held");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "this action does not apply to locks. A held lock can only be revoked");
         }
 
         // Leader-only work is stored as one shard.
