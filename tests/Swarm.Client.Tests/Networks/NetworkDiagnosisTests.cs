@@ -372,7 +372,7 @@ public sealed class NetworkDiagnosisTests
         NetworkReport report = NetworkDiagnosis.Create(state, [Front], [], []);
 
         Assert.Empty(report.Problems);
-        Assert.Contains($"client addresses are translated for 30000/tcp of web, because {reason}", report.Notes);
+        Assert.Contains($"client addresses are translated for 30000/tcp of web because {reason}", report.Notes);
     }
 
     [Fact]
@@ -388,7 +388,7 @@ public sealed class NetworkDiagnosisTests
 
         Assert.Equal(
             [
-                "client addresses are translated for 30000/tcp of web, because the network front has the driver macvlan",
+                "client addresses are translated for 30000/tcp of web because the network front has the driver macvlan",
                 "client addresses in 192.0.2.0/24 are translated because a cluster network uses this range. node-1 is also in this range",
             ],
             NetworkDiagnosis.Create(state, [Front], [], []).Notes

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.DependencyInjection;
+
 namespace Swarm.Jobs.Tests;
 
 /// <summary>
