@@ -141,7 +141,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
 
         if (spec.Task.Container is { } container)
         {
-            container.PullOptions = GetPullOptions(request, stored);
+            container.PullOptions = GetPullOptions(request, stored, container.Image);
         }
 
         List<string>? warnings = await AddDigestAsync(request, spec);
@@ -199,7 +199,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             : EngineApiException.NotFound("network", name);
 
     // Responses do not contain the credentials, so a client cannot send them back.
-    private static PullOptions? GetPullOptions(EngineRequest request, Service stored)
+    private static PullOptions? GetPullOptions(EngineRequest request, Service stored, string image)
     {
         if (RegistryHeader.Read(request) is { Length: > 0 } credentials)
         {
@@ -212,9 +212,8 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             "previous-spec" => stored.PreviousSpec ?? throw EngineApiException.ServerError("service does not have a previous spec"),
             _ => throw EngineApiException.ServerError("unsupported registryAuthFrom value"),
         };
-        return (
-            source?.Task?.Container ?? throw EngineApiException.ServerError("service does not use container tasks")
-        ).PullOptions?.Clone();
+        ContainerSpec container = source?.Task?.Container ?? throw EngineApiException.ServerError("service does not use container tasks");
+        return ImageReference.HaveSameRegistry(image, container.Image) ? container.PullOptions?.Clone() : null;
     }
 
     // From API 1.30 on, clients resolve the digest themselves.

@@ -153,7 +153,9 @@ internal sealed class ControlService : Control.ControlBase
                 string name = Read<Service>(tx, request.ServiceId).Spec.Annotations.Name;
                 ControlRules.ServiceRename.Require(rollback || request.Spec.Annotations.Name == name);
                 Service stored = ReadServiceForUpdate(tx, request.ServiceId, request.ServiceVersion);
-                SpecRequest change = rollback ? Rollbacks.ToPrevious(stored) : new SpecRequest(SpecCause.Update, stored, request.Spec);
+                SpecRequest change = rollback
+                    ? Rollbacks.ToPrevious(stored)
+                    : new SpecRequest(SpecCause.Update, stored, WithoutForeignCredentials(request.Spec, stored));
                 return _admission.Write(tx, change with { Caller = context.FindCaller() }).Id;
             },
             static (Service o) => new UpdateServiceResponse { Service = o },
@@ -528,4 +530,13 @@ internal sealed class ControlService : Control.ControlBase
 
         ControlRules.ResponseSize.Require(size <= _options.MaxResponseBytes, size, _options.MaxResponseBytes);
     }
+
+    // Clients update a copy of the stored spec, so unchanged credentials would otherwise be sent to the new image's registry.
+    private static ServiceSpec WithoutForeignCredentials(ServiceSpec spec, Service stored) =>
+        spec.Task?.Container is { PullOptions: { } credentials } container
+        && stored.Spec.Task?.Container is { } current
+        && credentials.Equals(current.PullOptions)
+        && !ImageReference.HaveSameRegistry(container.Image, current.Image)
+            ? spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(null)))
+            : spec;
 }

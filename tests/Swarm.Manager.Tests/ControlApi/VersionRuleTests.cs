@@ -151,6 +151,26 @@ public sealed class VersionRuleTests
         await ControlRules.ServiceRevision.RejectsAsync(() => RollBackAsync(harness, third, 2));
     }
 
+    [Theory]
+    [InlineData("registry.example/web:2", "secret", "secret")]
+    [InlineData("other.example/web", "secret", null)]
+    [InlineData("other.example/web", "new", "new")]
+    public async Task Update_KeepsCredentialsOnlyForTheirRegistry(string image, string sent, string? expected)
+    {
+        using ControlHarness harness = await ControlHarness.StartAsync();
+        ServiceSpec spec = Specs.Service();
+        spec.Task.Container.Image = "registry.example/web";
+        spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "secret" };
+
+        Service updated = (await harness.UpdateServiceAsync(await harness.CreateServiceAsync(spec), s =>
+            {
+                s.Task.Container.Image = image;
+                s.Task.Container.PullOptions.RegistryAuth = sent;
+            })).Service;
+
+        Assert.Equal(expected, updated.Spec.Task.Container.PullOptions?.RegistryAuth);
+    }
+
     [Fact]
     public async Task RollBack_DifferentRegistry_DropsTheCredentials()
     {
